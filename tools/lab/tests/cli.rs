@@ -92,6 +92,35 @@ fn state_outside_of_the_servers_is_refused_before_anything_is_built() {
 }
 
 #[test]
+fn the_status_screen_and_the_hints_follow_the_same_failure() {
+    let target = tempfile::tempdir().expect("a temporary folder can be made");
+    let grade = |rule: Option<&str>| {
+        serde_json::json!({
+            "source": "", "class": rule.map(|_| "safety"), "summary": "S0 went wrong", "cause": rule.unwrap_or(""),
+            "is_line": false, "evidence": rule.map(|_| "act"), "seed": 1, "rule": rule,
+        })
+    };
+    let catalog = labgrading::Catalog::load().expect("the catalogue is valid");
+    let tests = catalog.tests_of("2a").chain(catalog.tests_of("2b"));
+    let mut grades = serde_json::Map::from_iter(tests.map(|test| (test.id.clone(), grade(None))));
+    // The follower always truncates its log.
+    grades["2b::refused_votes_keep_timer"] = grade(Some("UP_TO_DATE_VOTE"));
+    grades["2b::old_append_after_newer"] = grade(Some("ONLY_CONFLICTS_GO"));
+    fs::create_dir(target.path().join("lab")).expect("a folder can be made");
+    fs::write(target.path().join("lab/status.json"), serde_json::json!({ "tests": grades }).to_string())
+        .expect("it can be written");
+    let run = |arguments: &[&str]| {
+        let output = lab_in(&workspace(), arguments).env("CARGO_TARGET_DIR", target.path()).output();
+        String::from_utf8_lossy(&output.expect("the command can be run").stdout).into_owned()
+    };
+    let status = run(&[]);
+    assert!(status.contains("still to do\n  FAIL         2b::old_append_after_newer\n"), "{status}");
+    assert!(status.contains("\nNext: 2b::old_append_after_newer, task 4 "), "{status}");
+    assert_snapshot!(run(&["hint"]) + &run(&["hint", "2b::refused_votes_keep_timer"]));
+    assert!(run(&["hint", "2b::task_4"]).starts_with("Hints for task 4 of 2B, 1 of 4\n"));
+}
+
+#[test]
 fn a_file_name_in_the_wrong_case_is_reported_by_every_command() {
     let kit = copy_of_the_kit();
     let source = kit.path().join("labraft/src");

@@ -14,6 +14,7 @@ use super::recovery::Mark;
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::os::process_group::{self, Group};
+use crate::run::compile_error::CompileError;
 use crate::students::is_students_crate;
 use crate::terminal::progress::Progress;
 use crate::terminal::{self, fitted, interrupt};
@@ -38,9 +39,9 @@ struct Diagnostic {
     spans: Vec<Span>,
 }
 
-/// An error that the compiler has reported.
+/// An error that the compiler has reported, with its location.
 #[derive(Debug)]
-pub struct CompileError {
+pub struct LocatedError {
     /// The error, as the compiler prints it.
     pub text: String,
     /// The code that it points to.
@@ -74,17 +75,9 @@ struct Target {
 /// Error codes that indicate a missing or corrupt compiled crate.
 const CRATE_ERRORS: [&str; 7] = ["E0460", "E0461", "E0462", "E0463", "E0464", "E0519", "E0786"];
 
-/// Fragments of errors caused by code written for an older kit, each with a description of the API change.
-const CHANGED: [(&str, &str); 1] = [(
-    "`crate::Started`",
-    "This file was written for an older kit. `Started` is now `EntryId`, with the fields `index` and `term`, and \
-     `start` takes `self: &Arc<Self>`.",
-)];
-
 impl Diagnostic {
-    /// Describes the API change that caused this error, if any.
-    fn advice(&self) -> Option<&'static str> {
-        CHANGED.iter().find(|(error, _)| self.message.contains(error)).map(|(_, advice)| *advice)
+    fn to_error(&self) -> CompileError {
+        CompileError { code: self.code.as_ref().map(|code| code.code.clone()), message: self.message.clone() }
     }
 
     /// True if the cause is an artifact of an earlier build rather than the code being compiled.
@@ -100,47 +93,31 @@ const SIGTERM: u32 = 15;
 const SIGABRT: u32 = 6;
 
 /// Why cargo failed.
-struct Failed {
-    error: Error,
+pub(super) struct Failed {
+    pub(super) error: Error,
+    /// The compiler's first error, if it reported one.
+    pub(super) first_error: Option<CompileError>,
     /// True if leftovers from an earlier build may be the cause.
     is_doubtful: bool,
-    compile_errors: Vec<CompileError>,
+    pub(super) located_errors: Vec<LocatedError>,
 }
 
 impl From<Error> for Failed {
     fn from(error: Error) -> Failed {
         let is_doubtful = !matches!(error, Error::Interrupted(_));
-        Failed { error, is_doubtful, compile_errors: Vec::new() }
+        Failed { error, first_error: None, is_doubtful, located_errors: Vec::new() }
     }
 }
 
 /// The first error reported by the compiler.
 struct FirstError {
     package: String,
+    error: CompileError,
     is_of_what_was_built: bool,
 }
 
 /// Like [`run`]. If the build fails due to an interrupted build's leftovers, cleans and retries.
 pub(super) fn with_recovery(
-    kit: &Kit,
-    what: &'static str,
-    command: impl Fn() -> Command,
-    traced: &[&str],
-    log: Option<&mut String>,
-) -> Result<BTreeMap<String, PathBuf>, Error> {
-    recovering(kit, what, command, traced, log).map_err(|failed| failed.error)
-}
-
-/// Like [`with_recovery`], but prints nothing, and returns the compiler's errors.
-pub(super) fn errors_of(kit: &Kit, command: impl Fn() -> Command) -> Result<Vec<CompileError>, Error> {
-    match recovering(kit, "the tests", command, &[], Some(&mut String::new())) {
-        Ok(_) => Ok(Vec::new()),
-        Err(Failed { error: Error::DoesNotCompile { .. }, compile_errors, .. }) => Ok(compile_errors),
-        Err(failed) => Err(failed.error),
-    }
-}
-
-fn recovering(
     kit: &Kit,
     what: &'static str,
     command: impl Fn() -> Command,
@@ -195,7 +172,7 @@ fn run(
         None => progress.make_room(|| drop(anstream::stderr().write_all(text.as_bytes()))),
     };
     let on_diagnostic = |text: &str| if traced.is_empty() { show(text) } else { held.push_str(text) };
-    let Built { programs, first_error, compile_errors } =
+    let Built { programs, first_error, located_errors } =
         read_messages(output, &activity, is_verbose, on_diagnostic)?;
     if !held.is_empty() && first_error.as_ref().is_none_or(|error| !traced.contains(&error.package.as_str()))
     {
@@ -214,7 +191,7 @@ fn run(
     if status.success() {
         return Ok(programs);
     }
-    Err(Failed { compile_errors, ..failure(what, first_error, &cargos_own.join().unwrap_or_default()) })
+    Err(Failed { located_errors, ..failure(what, first_error, &cargos_own.join().unwrap_or_default()) })
 }
 
 /// Fails if the build has been interrupted.
@@ -235,7 +212,7 @@ struct Built {
     /// The binaries, by name.
     programs: BTreeMap<String, PathBuf>,
     first_error: Option<FirstError>,
-    compile_errors: Vec<CompileError>,
+    located_errors: Vec<LocatedError>,
 }
 
 /// Reads all of cargo's messages. Passes on compiler errors and, if `is_verbose`, warnings from the student's crates.
@@ -252,17 +229,18 @@ fn read_messages(
         if let Some(diagnostic) = message.message.filter(|_| message.reason == "compiler-message") {
             let is_error = diagnostic.level.starts_with("error");
             let is_of_what_was_built = diagnostic.is_of_what_was_built();
-            let advice = diagnostic.advice();
+            let error = diagnostic.to_error();
             let mut text = diagnostic.rendered.unwrap_or_default();
-            if let Some(advice) = advice {
-                text.push_str(&format!("{}\n", fitted(advice, terminal::width())));
+            // The fix comes first, because the compiler's own suggestion may be wrong.
+            if let Some(fix) = error.known_fix() {
+                text.insert_str(0, &fitted(&format!("hint: {fix}\n"), terminal::width()));
             }
             if is_error || (is_verbose && is_students_crate(&package)) {
                 on_diagnostic(&text);
             }
             if is_error {
-                built.first_error.get_or_insert(FirstError { package, is_of_what_was_built });
-                built.compile_errors.push(CompileError { text, spans: diagnostic.spans });
+                built.first_error.get_or_insert(FirstError { package, error, is_of_what_was_built });
+                built.located_errors.push(LocatedError { text, spans: diagnostic.spans });
             }
         } else if let Some(target) = message.target {
             if target.kind.iter().any(|kind| kind == "lib") {
@@ -313,10 +291,11 @@ fn read_own(
 
 /// Explains a failed build using its first compiler error or, if there is none, cargo's own message.
 fn failure(what: &str, first_error: Option<FirstError>, said: &str) -> Failed {
-    if let Some(FirstError { package, is_of_what_was_built }) = first_error {
+    if let Some(FirstError { package, error, is_of_what_was_built }) = first_error {
         let is_students = is_students_crate(&package);
         let is_doubtful = is_of_what_was_built || !is_students;
-        return Failed { is_doubtful, ..Error::DoesNotCompile { package, is_students }.into() };
+        let failed = Failed::from(Error::DoesNotCompile { package, is_students });
+        return Failed { first_error: Some(error), is_doubtful, ..failed };
     }
     if let Some((package, how)) = compiler_that_ended(said) {
         let text = format!("the compiler {how} while compiling {package}");
@@ -359,23 +338,13 @@ fn package_name(id: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use super::{Diagnostic, compiler_that_ended, package_name};
+    use super::{compiler_that_ended, package_name};
 
     #[test]
     fn package_ids_of_every_form_have_a_name() {
         assert_eq!(package_name("path+file:///kit/labraft#0.1.0"), "labraft");
         assert_eq!(package_name("path+file:///kit/folder#labraft@0.1.0"), "labraft");
         assert_eq!(package_name("registry+https://example.org/index#serde@1.0.0"), "serde");
-    }
-
-    #[test]
-    fn work_of_an_older_kit_is_told_what_has_changed() {
-        let advice = |message: &str| {
-            let text = format!("{{\"level\": \"error\", \"message\": \"{message}\"}}");
-            serde_json::from_str::<Diagnostic>(&text).unwrap().advice()
-        };
-        assert!(advice("unresolved import `crate::Started`").unwrap().contains("`EntryId`"));
-        assert_eq!(advice("unresolved import `crate::Start`"), None);
     }
 
     #[test]

@@ -38,7 +38,9 @@ pub(crate) fn first_broken_lab(
         }
         let check = || command(&copy, &["check", "--offline"], &stages, Code::STUDENT, false);
         let mut errors = String::new();
-        match with_recovery(&copy, "your submission", check, &[], Some(&mut errors)) {
+        match with_recovery(&copy, "your submission", check, &[], Some(&mut errors))
+            .map_err(|failed| failed.error)
+        {
             Ok(_) => {}
             Err(Error::DoesNotCompile { package, is_students })
                 if is_students || package.starts_with("harness") =>

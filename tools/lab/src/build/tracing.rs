@@ -10,10 +10,11 @@ use std::process::Command;
 
 use labgrading::Lab;
 
-use super::cargo::with_recovery;
+use super::cargo::{Failed, with_recovery};
 use crate::error::Error;
 use crate::kit::{Code, Kit};
 use crate::run::binaries::why_untraced;
+use crate::run::compile_error::{self, FailedBuild};
 use crate::terminal::{self, DULL, fitted, painted};
 
 /// The feature of a lab's crate that turns the attribute on.
@@ -36,19 +37,41 @@ pub(super) fn build<'a>(
     command: impl Fn(&[String]) -> Command,
     mut log: Option<&mut String>,
 ) -> Result<Build, Error> {
-    let (mut traced, mut untraced) = (packages(kit, code, labs), Vec::new());
+    let mut own = Vec::from_iter(labs.into_iter().filter(|lab| code.given_for(lab).is_none()));
+    own.sort_by_key(|lab| &lab.id);
+    own.dedup_by_key(|lab| &lab.id);
+    // Only the student's own kit keeps errors for hints. A save during the build must make them look out of date, so the
+    // files are hashed first.
+    let hinted = if kit.sandbox().is_some() { &[] } else { &own[..] };
+    let sources =
+        hinted.iter().map(|lab| kit.source(Code::STUDENT, &lab.id)).collect::<Result<Vec<_>, _>>()?;
+    let (mut traced, mut untraced) = (packages(kit, code, own.iter().copied()), Vec::new());
     let programs = loop {
         let features = features(&traced);
         match with_recovery(kit, what, || command(&features), &traced, log.as_deref_mut()) {
-            Err(Error::DoesNotCompile { package, .. } | Error::CompilerEnded { package, .. })
-                if traced.contains(&package.as_str()) =>
-            {
+            Err(Failed {
+                error: Error::DoesNotCompile { package, .. } | Error::CompilerEnded { package, .. },
+                ..
+            }) if traced.contains(&package.as_str()) => {
                 traced.retain(|other| *other != package);
                 untraced.push(package);
             }
-            result => break result?,
+            Err(Failed { error, first_error, .. }) => {
+                if let (Error::DoesNotCompile { package, .. }, Some(first_error)) = (&error, first_error)
+                    && let Some((lab, source)) =
+                        hinted.iter().zip(sources).find(|(lab, _)| lab.package == *package)
+                {
+                    compile_error::keep(
+                        kit,
+                        &FailedBuild { lab: lab.id.clone(), source, error: first_error },
+                    )?;
+                }
+                return Err(error);
+            }
+            Ok(programs) => break programs,
         }
     };
+    hinted.iter().try_for_each(|lab| compile_error::forget(kit, &lab.id))?;
     for package in untraced.iter().filter(|_| log.is_none()) {
         let text = fitted(&format!("warning: {}", why_untraced(package)), terminal::width());
         terminal::say(text.trim_end().replacen("warning:", &painted(DULL, "warning:"), 1));

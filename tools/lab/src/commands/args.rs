@@ -130,7 +130,7 @@ pub enum Command {
     },
     /// Show a hint for the next step; run it again for another.
     Hint {
-        /// The test. Default: the one you should work on next.
+        /// A test (2b::resends), a task (2b::task_5) or a stage. Default: the failure or the task you should work on next.
         #[arg(value_name = "ID")]
         id: Option<String>,
     },

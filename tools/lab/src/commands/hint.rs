@@ -2,82 +2,208 @@
 
 use std::collections::BTreeMap;
 
-use labgrading::{Catalog, Class, HintLevels, Hints, Test};
+use labgrading::{Catalog, HintLevels, Hints, Test};
 
 use crate::error::Error;
-use crate::kit::{Code, Kit};
-use crate::run::next_step::Work;
-use crate::run::saved_grades::{self, SavedGrades, read_note, write_note};
-use crate::run::traces;
+use crate::kit::{Code, Kit, hints};
+use crate::run::next_step::{Work, choose, is_failure, teaches};
+use crate::run::saved_grades::{self, SavedGrade, SavedGrades, read_note, write_note};
+use crate::run::{compile_error, traces};
+use crate::students::up_to_lab;
 use crate::terminal::{self, fitted, put, wrapped};
 
 /// The file that records how many hints have been shown.
 const SHOWN: &str = "hints.json";
 
-/// Shows the hints already revealed for the test `id` (or for the next step), plus one more.
-pub(crate) fn run(catalog: &Catalog, kit: &Kit, id: Option<&str>) -> Result<(), Error> {
+/// What the student wants hints about.
+#[derive(Clone, Copy)]
+pub(super) enum Request<'a> {
+    /// Whatever keeps this test from passing.
+    Obstacle(&'a Test),
+    /// The rules that this test teaches, however it has failed.
+    Test(&'a Test),
+    /// The task of this test.
+    Task(&'a Test),
+}
+
+/// How the student asks for more hints.
+#[derive(Clone, Copy)]
+pub(super) enum Interface {
+    Command,
+    Watch,
+}
+
+/// A set of hints.
+struct Topic {
+    /// Its name in the heading, which is also its key in [`SHOWN`].
+    subject: String,
+    levels: HintLevels,
+    is_task: bool,
+}
+
+/// Shows the hints already revealed for the test, task or stage `name` (or for the next step), plus one more.
+pub(crate) fn run(catalog: &Catalog, kit: &Kit, name: Option<&str>) -> Result<(), Error> {
     let last = saved_grades::read(kit)?;
-    let test = match id {
-        Some(id) => find(catalog, &last, &id.to_lowercase()).ok_or_else(|| catalog.unknown(id))?,
-        None => match Work::read(catalog, kit, &last, &[Code::STUDENT])?.test() {
-            Some(test) => test,
-            None => {
-                put("No test failed when it was last graded, so there are no more hints.\n");
-                return Ok(());
+    let request = match name {
+        Some(name) => Some(find(catalog, &last, &name.to_lowercase()).ok_or_else(|| catalog.unknown(name))?),
+        None => Work::read(catalog, kit, &last, &[Code::STUDENT])?.test().map(Request::Obstacle),
+    };
+    let is_in_the_way = |lab: &str| match request {
+        Some(Request::Obstacle(test)) => up_to_lab(test.lab()).iter().any(|needed| needed.id == lab),
+        request => request.is_none(),
+    };
+    match (compile_error::current(kit)?.filter(|build| is_in_the_way(&build.lab)), request) {
+        (Some(build), _) => put(fitted(&build.error.hint(), terminal::width())),
+        (None, Some(request)) => put(next(catalog, kit, &last, request, Interface::Command)?),
+        (None, None) => put("No test failed when it was last graded, so there are no more hints.\n"),
+    }
+    Ok(())
+}
+
+/// Reveals one more hint, and returns all so far.
+pub(super) fn next(
+    catalog: &Catalog,
+    kit: &Kit,
+    last: &SavedGrades,
+    request: Request<'_>,
+    interface: Interface,
+) -> Result<String, Error> {
+    let (Request::Obstacle(test) | Request::Test(test) | Request::Task(test)) = request;
+    let (id, width) = (&test.id, terminal::width());
+    let failure = failure(last, test).filter(|_| !matches!(request, Request::Task(_)));
+    let mut text = failure.map(|failure| diagnosis(kit, test, failure)).unwrap_or_default();
+    let (topic, remark) = select(catalog, hints()?, last, request);
+    text = fitted(&(text + &remark), width);
+    if let Some(Topic { subject, levels, is_task }) = &topic {
+        let mut shown: BTreeMap<String, usize> = read_note(kit, SHOWN)?;
+        let count = shown.get(subject).map_or(1, |count| count + 1).min(levels.len());
+        let how = match (interface, request) {
+            (Interface::Command, _) => "Run again",
+            (Interface::Watch, Request::Task(_)) => "Press t",
+            (Interface::Watch, _) => "Press h",
+        };
+        text += &describe(subject, &levels[..count], levels.len(), width, how);
+        shown.insert(subject.clone(), count);
+        write_note(kit, SHOWN, &shown)?;
+        if *is_task {
+            return Ok(text);
+        }
+    }
+    let mut rest = match (topic, failure) {
+        (Some(_), _) => String::new(),
+        (None, Some(_)) => {
+            format!("Start with the report, and step through the run:\n  cargo lab play {id}\n")
+        }
+        (None, None) if test.is_checkpoint => format!("{id} has no hints.\n"),
+        (None, None) => format!("{id} needs the whole stage, and has no hints of its own.\n"),
+    };
+    if let (Some(task), Some(Topic { subject, .. })) = (test.task, of_task(hints()?, test)) {
+        rest += &match interface {
+            Interface::Command => {
+                format!("\nFor an outline of {subject}: cargo lab hint {}::task_{task}\n", test.stage())
             }
-        },
-    };
-    next(kit, &last, test, "Run again").map(put)
+            Interface::Watch => {
+                format!("\nPress t for the hints on {subject}, which include an outline of its code.\n")
+            }
+        };
+    }
+    Ok(text + &fitted(&rest, width))
 }
 
-/// Reveals one more hint for `test`, and returns all so far. `how` says how to get another.
-pub(super) fn next(kit: &Kit, last: &SavedGrades, test: &Test, how: &str) -> Result<String, Error> {
-    let advice = advice_on(kit, last, test).map(|advice| fitted(&advice, terminal::width()));
-    let Some((subject, levels)) = hints_for(&Hints::load().map_err(Error::Kit)?, last, test) else {
-        let id = &test.id;
-        return Ok(advice.unwrap_or(format!(
-            "{id} has no hints of its own.\nIt is an end-to-end test, so start with its report:\n  cargo lab replay {id}\n"
-        )));
-    };
-    let mut shown: BTreeMap<String, usize> = read_note(kit, SHOWN)?;
-    let count = shown.get(&subject).map_or(1, |count| count + 1).min(levels.len());
-    let hints = describe(&subject, &levels[..count], levels.len(), terminal::width(), how);
-    shown.insert(subject, count);
-    write_note(kit, SHOWN, &shown).map(|()| advice.unwrap_or_default() + &hints)
+/// Interprets the name of a test, a stage, or a task such as `2b::task_4`.
+fn find<'a>(catalog: &'a Catalog, last: &SavedGrades, name: &str) -> Option<Request<'a>> {
+    let of_stage = || catalog.tests.iter().filter(|test| test.stage() == name);
+    let is_of_task =
+        |test: &&Test| test.task.is_some_and(|task| name == format!("{}::task_{task}", test.stage()));
+    (catalog.test(name).map(Request::Test))
+        .or_else(|| catalog.tests.iter().find(is_of_task).map(Request::Task))
+        .or_else(|| choose(catalog, last, of_stage()).map(Request::Obstacle))
+        .or_else(|| of_stage().next().map(Request::Test))
 }
 
-/// The test with this id or, if `id` names a stage, that stage's first test that has not passed.
-fn find<'a>(catalog: &'a Catalog, last: &SavedGrades, id: &str) -> Option<&'a Test> {
-    let of_stage = || catalog.tests.iter().filter(|test| test.stage() == id);
-    let open = || of_stage().find(|test| last.is_open(&test.id));
-    catalog.test(id).or_else(open).or_else(|| of_stage().next())
+/// The test's last grade, if it ran and failed because of a bug.
+fn failure<'a>(last: &'a SavedGrades, test: &Test) -> Option<&'a SavedGrade> {
+    last.tests.get(&test.id).filter(|grade| grade.class.is_some_and(is_failure) && !grade.is_skipped)
 }
 
-/// The usual causes of the test's last failure, if its rule has any.
-fn advice_on(kit: &Kit, last: &SavedGrades, test: &Test) -> Option<String> {
-    let failed = last.tests.get(&test.id).filter(|grade| grade.class.is_some())?;
+/// The failure, and the usual causes of a violation of its rule, if it has any.
+fn diagnosis(kit: &Kit, test: &Test, failure: &SavedGrade) -> String {
     // Hints must still work if the trace is damaged.
-    let causes = match &traces::kept(kit, test).ok()??.1.diagnosis?.causes[..] {
-        [] => return None,
-        [only] => format!("This usually means: {only}."),
-        several => format!("The usual causes are:\n  - {}", several.join("\n  - ")),
+    let diagnosis = traces::kept(kit, test).ok().flatten().and_then(|(_, trace)| trace.diagnosis);
+    let causes = match &diagnosis.map(|diagnosis| diagnosis.causes).unwrap_or_default()[..] {
+        [] => String::new(),
+        [only] => format!("This usually means: {only}.\n"),
+        several => format!("The usual causes are:\n  - {}\n", several.join("\n  - ")),
     };
-    Some(format!("{} failed: {}\n{causes}", test.id, failed.summary))
+    format!("{} failed: {}\n{causes}", test.id, failure.summary)
 }
 
-/// Returns a test's hints and their subject, which is the task if it is unimplemented and the test otherwise.
-fn hints_for(hints: &Hints, last: &SavedGrades, test: &Test) -> Option<(String, HintLevels)> {
-    let is_written = last.tests.get(&test.id).is_some_and(|last| last.class != Some(Class::NotStarted));
-    let of_task = || {
-        let task = test.task?;
-        let levels = hints.of_task(test.stage(), task)?;
-        Some((format!("task {task} of {}", test.stage().to_uppercase()), levels.clone()))
+/// The hints that answer a request, and a remark on how they relate to the failure.
+fn select(
+    catalog: &Catalog,
+    hints: &Hints,
+    last: &SavedGrades,
+    request: Request<'_>,
+) -> (Option<Topic>, String) {
+    let (test, is_named) = match request {
+        Request::Task(test) => return (of_task(hints, test), String::new()),
+        Request::Test(test) => (test, true),
+        Request::Obstacle(test) => (test, false),
     };
-    let of_test = || {
-        let own_run = format!("`cargo lab play {}` opens your last run that violated this rule.", test.id);
-        Some((test.id.clone(), [hints.of_test(test)?.as_slice(), &[own_run]].concat()))
+    let own = || of_checkpoint(hints, test, test);
+    let Some(failure) = failure(last, test) else {
+        let task = of_task(hints, test).filter(|_| !last.has_passed(&test.id));
+        return (task.or_else(own), String::new());
     };
-    if is_written { of_test() } else { of_task().or_else(of_test) }
+    if teaches(test, failure) {
+        return (own(), String::new());
+    }
+    if let Some(own) = own().filter(|_| is_named) {
+        return (Some(own), "These hints are about this test's own rule, not about that failure.\n".into());
+    }
+    let Some(rule) = &failure.rule else { return (None, String::new()) };
+    if let Some((name, levels)) = hints.general(rule) {
+        let subject = format!("a {}", name.replace('_', " "));
+        return (Some(Topic { subject, levels: levels.clone(), is_task: false }), String::new());
+    }
+    let Some(teacher) = teacher(catalog, hints, last, test, rule) else { return (None, String::new()) };
+    let remark = match last.has_passed(&teacher.id) {
+        true => format!(
+            "{} teaches this rule. It passes, so look for a case that it does not cover.\n",
+            teacher.id
+        ),
+        false => format!("{} teaches this rule.\n", teacher.id),
+    };
+    (of_checkpoint(hints, teacher, test), remark)
+}
+
+/// The checkpoint that teaches a rule which `failed` has violated, in its stage or an earlier one. Prefers one that has
+/// violated the rule too, and then the nearest stage.
+fn teacher<'a>(
+    catalog: &'a Catalog,
+    hints: &Hints,
+    last: &SavedGrades,
+    failed: &Test,
+    rule: &str,
+) -> Option<&'a Test> {
+    let end = catalog.stages.iter().position(|stage| stage.id == failed.stage())?;
+    let tests = catalog.stages[..=end].iter().rev().flat_map(|stage| catalog.tests_of(&stage.id));
+    tests
+        .filter(|test| hints.rules_of(test).is_some_and(|rules| rules.iter().any(|id| id == rule)))
+        .min_by_key(|test| failure(last, test).is_none_or(|failure| failure.rule.as_deref() != Some(rule)))
+}
+
+fn of_task(hints: &Hints, test: &Test) -> Option<Topic> {
+    let task = test.task?;
+    let levels = hints.of_task(test.stage(), task)?.clone();
+    Some(Topic { subject: format!("task {task} of {}", test.stage().to_uppercase()), levels, is_task: true })
+}
+
+/// The hints of a checkpoint. The last one points to the run of `failed`.
+fn of_checkpoint(hints: &Hints, checkpoint: &Test, failed: &Test) -> Option<Topic> {
+    let own_run = format!("`cargo lab play {}` opens your last failing run.", failed.id);
+    let levels = [hints.of_test(checkpoint)?.as_slice(), &[own_run]].concat();
+    Some(Topic { subject: checkpoint.id.clone(), levels, is_task: false })
 }
 
 fn describe(subject: &str, hints: &[String], count: usize, width: usize, how: &str) -> String {
@@ -94,28 +220,60 @@ fn describe(subject: &str, hints: &[String], count: usize, width: usize, how: &s
 
 #[cfg(test)]
 mod tests {
+    use labgrading::Evidence::{Act, Line, Silence};
+
     use super::*;
     use crate::students::sample_catalog;
 
+    /// The subject of the hints for `name`, and the remark before them.
+    fn selected(name: &str, grades: &[(&str, SavedGrade)]) -> (Option<String>, String) {
+        let (catalog, mut last) = (sample_catalog(), SavedGrades::default());
+        last.tests.extend(grades.iter().map(|(id, grade)| (id.to_string(), grade.clone())));
+        let (topic, remark) = select(&catalog, hints().unwrap(), &last, find(&catalog, &last, name).unwrap());
+        (topic.map(|topic| topic.subject), remark)
+    }
+
+    /// The subject of the hints for 2B, if `id` has this grade.
+    fn subject(id: &str, grade: SavedGrade) -> Option<String> {
+        selected("2b", &[(id, grade)]).0
+    }
+
     #[test]
-    fn hints_are_about_the_task_until_it_is_written() {
-        let (catalog, hints) = (sample_catalog(), Hints::load().unwrap());
-        let test = catalog.test("2b::start_appends").unwrap();
-        let mut last = SavedGrades::default();
-        assert_eq!(hints_for(&hints, &last, test).unwrap().0, "task 1 of 2B");
-        let failure = saved_grades::SavedGrade {
-            source: String::new(),
-            class: Some(Class::Safety),
-            summary: String::new(),
-            cause: String::new(),
-            is_line: false,
-            evidence: None,
-            seed: None,
-            passed: 0,
-        };
-        last.tests.insert(test.id.clone(), failure);
-        assert_eq!(hints_for(&hints, &last, test).unwrap().0, "2b::start_appends");
-        assert!(hints_for(&hints, &last, catalog.test("2b::fault_storm").unwrap()).is_none());
+    fn hints_are_about_the_task_until_it_is_written_and_on_request() {
+        for name in ["2b", "2b::start_appends"] {
+            assert_eq!(selected(name, &[]).0.unwrap(), "task 1 of 2B");
+        }
+        let failure = SavedGrade::violating("ONLY_LEADER_STARTS", Act);
+        assert_eq!(subject("2b::start_appends", failure.clone()).unwrap(), "2b::start_appends");
+        assert_eq!(selected("2b::task_1", &[("2b::start_appends", failure)]).0.unwrap(), "task 1 of 2B");
+        assert!(find(&sample_catalog(), &SavedGrades::default(), "2b::task_9").is_none());
+    }
+
+    #[test]
+    fn hints_belong_to_the_violated_rule() {
+        let of = |id, rule, evidence| subject(id, SavedGrade::violating(rule, evidence));
+        let timer = "2b::refused_votes_keep_timer";
+        assert_eq!(of(timer, "UP_TO_DATE_VOTE", Act).unwrap(), "2b::vote_restriction");
+        assert_eq!(of("2b::fault_storm", "ONE_VOTE", Act).unwrap(), "2a::vote_table");
+        assert_eq!(of(timer, "NO_PANIC", Line).unwrap(), "a panic");
+        assert_eq!(of(timer, "CLUSTER_GOES_ON", Line).unwrap(), "a blocked thread");
+        assert_eq!(of(timer, "AGREEMENT", Silence), None, "no checkpoint teaches it");
+        assert_eq!(of(timer, "STORED_IS_KEPT", Act), None, "only a later stage teaches it");
+    }
+
+    #[test]
+    fn hints_say_if_their_checkpoint_passes() {
+        let storm = ("2b::fault_storm", SavedGrade::violating("ONE_VOTE", Act));
+        let (_, remark) = selected("2b::fault_storm", &[storm, ("2a::vote_table", SavedGrade::default())]);
+        assert!(remark.starts_with("2a::vote_table teaches this rule. It passes"), "{remark}");
+    }
+
+    #[test]
+    fn a_named_test_keeps_its_hints() {
+        let (subject, remark) =
+            selected("2b::resends", &[("2b::resends", SavedGrade::violating("NO_PANIC", Line))]);
+        assert_eq!(subject.unwrap(), "2b::resends");
+        assert!(remark.contains("not about that failure"));
     }
 
     #[test]

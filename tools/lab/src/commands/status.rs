@@ -21,7 +21,7 @@ pub fn status(catalog: &Catalog, kit: &Kit, codes: &[Code]) -> Result<u8, Error>
     let note =
         if work.has_old_grades() { "Some of these results are older than your last edit.\n" } else { "" };
     let next = format!("{note}{}", work.describe(""));
-    put(show::status(catalog, &last, work.stage(), |stage| work.is_given(stage), &next, screen()));
+    put(show::status(catalog, &last, work.test(), |stage| work.is_given(stage), &next, screen()));
     Ok(PASSED)
 }
 

@@ -11,8 +11,9 @@ use crate::error::Error;
 use crate::exit::{FAILED, PASSED};
 use crate::kit::{Code, Kit, ungraded};
 use crate::run::grade::{Grade, Grades, is_reportable};
-use crate::run::next_step::Work;
-use crate::run::{runner, saved_grades};
+use crate::run::next_step::{Work, choose};
+use crate::run::runner;
+use crate::run::saved_grades::{self, SavedGrades};
 use crate::show::{Reports, libtest};
 use crate::terminal::{self, fitted, put, say};
 use crate::{build, show};
@@ -131,7 +132,10 @@ pub(super) fn grade_and_save(
     };
     let grades =
         runner::all_with_early_failures(tests, &binaries, seeds, max_parallel, tell, on_early_failure)?;
-    let results = |reports| show::results(catalog, &grades, code, terminal::width(), reports);
+    let mut latest = if code.is_students() { saved_grades::read(kit)? } else { SavedGrades::default() };
+    latest.add(&binaries, &grades);
+    let chosen = choose(catalog, &latest, tests.iter().copied());
+    let results = |reports| show::results(catalog, &grades, chosen, code, terminal::width(), reports);
     match format {
         Format::Text(reports) => put(results(reports)),
         Format::Json => put(format_args!("{}\n", show::json(&grades, code))),
@@ -142,9 +146,10 @@ pub(super) fn grade_and_save(
     }
     grades.keep_traces(kit)?;
     if code.is_students() {
-        let (last, changes) = saved_grades::update(kit, &binaries, &grades)?;
+        let (last, changes) = saved_grades::update(catalog, kit, &binaries, &grades)?;
         if matches!(format, Format::Text(_)) {
-            let next = Work::read(catalog, kit, &last, &[code])?.describe(code.suffix);
+            let next = Work::read(catalog, kit, &last, &[code])?
+                .describe_after(grades.reportable(chosen).and(chosen), code.suffix);
             let width = terminal::width();
             put(format_args!("\n{}{}", show::changes(&changes, CHANGES_SHOWN, width), fitted(&next, width)));
         }

@@ -1,26 +1,117 @@
-//! Finds a task's section in the book.
+//! Finds the part of the book that is about a test.
 
 use std::fs;
 use std::path::Path;
 
-use labgrading::Stage;
+use labgrading::{Stage, Test};
 
 use crate::error::Error;
 use crate::kit::{FIRST_PAGE, Kit};
 
-/// The Markdown of a task's section, or of the whole chapter if there is none.
-pub(crate) fn section(kit: &Kit, stage: &Stage, task: Option<u32>) -> Result<String, Error> {
-    // The book's first page teaches the first task.
-    let (page, task) =
-        if (&*stage.id, task) == ("2a", Some(1)) { (FIRST_PAGE, None) } else { (&*stage.chapter, task) };
-    let page = Path::new(page);
+/// The heading of the first task, which the book's first page teaches.
+const FIRST_TASK: &str = "## Write the voter";
+
+/// The heading above the descriptions of the tests that have no task.
+const TESTS: &str = "## What each test does";
+
+/// Markdown from the book, without its folded hints and answers.
+pub(crate) struct Passage {
+    pub(crate) markdown: String,
+    /// The byte offset at which to start reading.
+    pub(crate) start: usize,
+}
+
+/// The section of a test's task or, if it has no task, its description in the stage's reference.
+pub(crate) fn passage(kit: &Kit, stage: &Stage, test: &Test) -> Result<Passage, Error> {
+    let reference = format!("handouts/src/{}-rules.md", stage.id);
+    let page = Path::new(match (&*stage.id, test.task) {
+        ("2a", Some(1)) => FIRST_PAGE,
+        (_, None) if kit.root().join(&reference).is_file() => &reference,
+        _ => &stage.chapter,
+    });
     let text =
         fs::read_to_string(kit.root().join(page)).map_err(|error| Error::file("read", page, &error))?;
-    let part =
-        task.and_then(|task| text.split("\n## ").find(|part| part.starts_with(&format!("Task {task}:"))));
-    let section = part.map_or(text.clone(), |part| format!("## {part}"));
-    Ok(format!(
-        "{section}\n\nThis is from {}. `cargo lab book` opens the whole book, with its pictures.",
+    let mut passage = find(without_folds(&text), test);
+    passage.markdown += &format!(
+        "\n\nThis is from {}. `cargo lab book` opens the whole book, with its pictures.",
         page.display()
-    ))
+    );
+    Ok(passage)
+}
+
+fn find(page: String, test: &Test) -> Passage {
+    let line_at = |from: usize, start: &str| page[from..].find(&format!("\n{start}")).map(|at| from + at + 1);
+    if let Some(start) = test.task.and_then(|task| line_at(0, &format!("## Task {task}:"))) {
+        let end = line_at(start, "## ").unwrap_or(page.len());
+        return Passage { markdown: page[start..end].into(), start: 0 };
+    }
+    let start = match test.task {
+        Some(_) => line_at(0, FIRST_TASK),
+        None => line_at(0, TESTS).map(|heading| {
+            let section = &page[heading..line_at(heading, "## ").unwrap_or(page.len())];
+            // An item may describe several tests, or mention one that has an item of its own.
+            let name = format!("`{}`", test.id);
+            let own = section.find(&format!("\n- {name}"));
+            let shared = || section[..section.find(&name)?].rfind("\n- ");
+            own.or_else(shared).map_or(heading, |at| heading + at + 1)
+        }),
+    };
+    Passage { markdown: page, start: start.unwrap_or(0) }
+}
+
+/// Replaces each outermost `<details>` element with a note. One that is never closed extends to the end.
+fn without_folds(page: &str) -> String {
+    let (mut text, mut depth) = (String::new(), 0_usize);
+    for piece in page.split_inclusive('<') {
+        // Each piece ends with the `<` of the tag that starts the next one.
+        if piece.starts_with("details") {
+            if depth == 0 {
+                text.pop();
+                text.push_str("(The book has a folded hint or answer here.)");
+            }
+            depth += 1;
+        } else if let Some(rest) = piece.strip_prefix("/details>").filter(|_| depth > 0) {
+            depth -= 1;
+            text.push_str(if depth == 0 { rest } else { "" });
+        } else if depth == 0 {
+            text.push_str(piece);
+        }
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use labgrading::Catalog;
+
+    use super::*;
+
+    #[test]
+    fn folds_are_left_out_however_they_are_nested() {
+        let folded = |page| without_folds(page).replace("(The book has a folded hint or answer here.)", "*");
+        let nested = "a <b> <details><summary>x</summary>1<details open>2</details>3</details> `Vec<u8>` <details>4</details>.";
+        assert_eq!(folded(nested), "a <b> * `Vec<u8>` *.");
+        assert_eq!(folded("a <details>never closed"), "a *");
+    }
+
+    #[test]
+    fn every_test_opens_at_its_task_or_among_the_descriptions_and_reveals_no_hint() {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+        let (kit, catalog) = (Kit::at(root.clone(), root.join("target")), Catalog::load().unwrap());
+        for test in &catalog.tests {
+            let Passage { markdown, start } =
+                passage(&kit, catalog.stage(test.stage()).unwrap(), test).unwrap();
+            let (id, top) = (&test.id, &markdown[start..]);
+            let is_right = match test.task {
+                Some(1) if test.stage() == "2a" => top.starts_with(FIRST_TASK),
+                Some(task) => top.starts_with(&format!("## Task {task}:")),
+                None if top.starts_with("- ") => {
+                    top.split("\n- ").next().unwrap().contains(&format!("`{id}`"))
+                }
+                None => top.starts_with(TESTS),
+            };
+            assert!(is_right, "{id} opens at: {}", top.lines().next().unwrap());
+            assert!(!markdown.contains("<summary>") && !markdown.contains("Code outline"), "{id}");
+        }
+    }
 }

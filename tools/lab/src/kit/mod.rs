@@ -17,9 +17,10 @@ use std::ffi::OsString;
 use std::iter;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 
 use labgrading::text::{Encoding, decode};
-use labgrading::{Catalog, Lab, Test, source_hash, sources_under};
+use labgrading::{Catalog, Hints, Lab, Test, source_hash, sources_under};
 
 use crate::error::Error;
 use crate::lint::{self, MisnamedFiles};
@@ -134,6 +135,12 @@ pub struct Kit {
     cargo_config: Vec<String>,
     /// True if its builds leave `#[labrpc::traced]` off.
     is_plain: bool,
+}
+
+/// The kit's hints, which are parsed on first use.
+pub(crate) fn hints() -> Result<&'static Hints, Error> {
+    static HINTS: LazyLock<Result<Hints, String>> = LazyLock::new(Hints::load);
+    HINTS.as_ref().map_err(|why| Error::Kit(why.clone()))
 }
 
 impl Kit {

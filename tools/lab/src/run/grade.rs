@@ -152,6 +152,11 @@ impl Grades {
         }
     }
 
+    /// The grade of `test`, if it is a failure with a report.
+    pub(crate) fn reportable(&self, test: Option<&Test>) -> Option<&Grade> {
+        self.0.iter().find(|grade| test.is_some_and(|test| test.id == grade.test.id) && is_reportable(grade))
+    }
+
     /// The total points awarded.
     pub(crate) fn points(&self) -> u32 {
         self.0.iter().map(Grade::points).sum()

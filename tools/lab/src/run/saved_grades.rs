@@ -7,26 +7,39 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::PathBuf;
 
-use labgrading::{Class, Evidence, Stage, Unwritten};
+use labgrading::{Catalog, Class, Evidence, Stage, Unwritten};
+use labtrace::report::{Report, Row, SectionKind};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
-use crate::kit::Kit;
 use crate::kit::todos::{self, Todo};
+use crate::kit::{Code, Kit};
 use crate::os::disk;
 use crate::run::binaries::Binaries;
 use crate::run::grade::{Grade, Grades};
+use crate::students;
 
 /// The latest grades of the student's code.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct SavedGrades {
     /// Keyed by test ID.
     pub(crate) tests: BTreeMap<String, SavedGrade>,
+    /// The stage that was completed last. Missing in files written by older kits.
+    #[serde(default)]
+    completion: Option<Completion>,
+}
+
+/// The moment at which a stage's last open test passed.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Completion {
+    stage: String,
+    /// The hash of the student's files in all labs.
+    source: String,
 }
 
 /// The latest grade of one test.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct SavedGrade {
     /// The hash of the student's files when they were graded.
     pub(crate) source: String,
@@ -46,6 +59,15 @@ pub(crate) struct SavedGrade {
     /// The number of seeds that passed. Missing in files written by older kits.
     #[serde(default)]
     pub(crate) passed: u64,
+    /// The ID of the violated rule. Missing for a course's own rule, and in files written by older kits.
+    #[serde(default)]
+    pub(crate) rule: Option<String>,
+    /// True if the test failed without running. Missing in files written by older kits.
+    #[serde(default)]
+    pub(crate) is_skipped: bool,
+    /// For a test that reached a `todo!`, the rest of its report. Missing in files written by older kits.
+    #[serde(default)]
+    pub(crate) notes: Vec<String>,
 }
 
 impl SavedGrade {
@@ -55,7 +77,8 @@ impl SavedGrade {
     }
 
     fn of(grade: &Grade, source: &str) -> SavedGrade {
-        let failure = grade.failure();
+        let (failure, report) = (grade.failure(), grade.run.report.as_ref());
+        let is_unwritten = grade.class() == Some(Class::NotStarted);
         SavedGrade {
             source: source.into(),
             class: grade.class(),
@@ -65,11 +88,60 @@ impl SavedGrade {
             evidence: failure.map(|failure| failure.evidence),
             seed: grade.failed_seed(),
             passed: grade.seeds_passed(),
+            rule: report.and_then(|report| report.rule.clone()),
+            is_skipped: grade.run.is_skipped,
+            notes: report.filter(|_| is_unwritten).map(after_summary).unwrap_or_default(),
+        }
+    }
+
+    /// A failure for tests.
+    #[cfg(test)]
+    pub(crate) fn violating(rule: &str, evidence: Evidence) -> SavedGrade {
+        SavedGrade {
+            class: Some(if evidence == Evidence::Silence { Class::Liveness } else { Class::Safety }),
+            is_line: evidence == Evidence::Line,
+            evidence: Some(evidence),
+            rule: Some(rule.into()),
+            ..SavedGrade::default()
         }
     }
 }
 
+/// The sentences that follow the first one of a report.
+fn after_summary(report: &Report) -> Vec<String> {
+    let rows = report.section(SectionKind::Observed).into_iter().flat_map(|section| &section.rows).skip(1);
+    rows.filter_map(|row| if let Row::Sentence { text, .. } = row { Some(text.clone()) } else { None })
+        .collect()
+}
+
+/// The hash of the student's files in all labs.
+fn all_sources(kit: &Kit) -> Result<String, Error> {
+    kit.source_of(Code::STUDENT, students::labs())
+}
+
 impl SavedGrades {
+    /// Replaces the grades of these tests. Labs that were not built keep their old grades.
+    pub(crate) fn add(&mut self, binaries: &Binaries, grades: &Grades) {
+        for grade in grades.0.iter().filter(|grade| is_built(binaries, grade)) {
+            self.tests.insert(grade.test.id.clone(), SavedGrade::of(grade, binaries.source(&grade.test)));
+        }
+    }
+
+    /// The ID of the stage that was completed last, unless the student has edited a file since.
+    pub(crate) fn just_completed(&self, kit: &Kit) -> Result<Option<&str>, Error> {
+        let Some(Completion { stage, source }) = &self.completion else { return Ok(None) };
+        Ok((*source == all_sources(kit)?).then_some(stage))
+    }
+
+    /// The last stage that is complete now, but was not `before`.
+    fn newly_complete<'a>(&self, catalog: &'a Catalog, before: &SavedGrades) -> Option<&'a Stage> {
+        catalog.stages.iter().rfind(|stage| {
+            let is_open =
+                |saved: &SavedGrades| catalog.tests_of(&stage.id).any(|test| saved.is_open(&test.id));
+            is_open(before) && !is_open(self)
+        })
+    }
+
     /// True if the test passed when it was last graded.
     pub(crate) fn has_passed(&self, id: &str) -> bool {
         self.tests.get(id).is_some_and(|last| last.class.is_none())
@@ -137,20 +209,25 @@ pub(crate) fn read(kit: &Kit) -> Result<SavedGrades, Error> {
 
 /// Saves new grades. Returns all the latest grades, and the changes. Labs that were not built keep their old grades.
 pub(crate) fn update(
+    catalog: &Catalog,
     kit: &Kit,
     binaries: &Binaries,
     grades: &Grades,
 ) -> Result<(SavedGrades, Changes), Error> {
-    let mut status = read(kit)?;
-    let built = grades.0.iter().filter(|grade| !binaries.unbuilt.contains_key(grade.test.lab()));
-    let grades = Grades(built.cloned().collect());
-    let changes = Changes::since(&status, &grades, &todos::remaining(kit)?);
-    for grade in &grades.0 {
-        let remembered = SavedGrade::of(grade, binaries.source(&grade.test));
-        status.tests.insert(grade.test.id.clone(), remembered);
+    let before = read(kit)?;
+    let built = Grades(grades.0.iter().filter(|grade| is_built(binaries, grade)).cloned().collect());
+    let changes = Changes::since(&before, &built, &todos::remaining(kit)?);
+    let mut status = before.clone();
+    status.add(binaries, grades);
+    if let Some(stage) = status.newly_complete(catalog, &before) {
+        status.completion = Some(Completion { stage: stage.id.clone(), source: all_sources(kit)? });
     }
     write_note(kit, GRADES, &status)?;
     Ok((status, changes))
+}
+
+fn is_built(binaries: &Binaries, grade: &Grade) -> bool {
+    !binaries.unbuilt.contains_key(grade.test.lab())
 }
 
 /// The file that stores the latest grades.
@@ -174,4 +251,24 @@ pub(crate) fn write_note<T: Serialize>(kit: &Kit, name: &str, note: &T) -> Resul
 
 fn folder(kit: &Kit) -> PathBuf {
     kit.target().join("lab")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_stage_whose_last_test_has_just_passed_is_newly_complete() {
+        let catalog = students::sample_catalog();
+        let passing = |stages: &[&str]| {
+            let tests = catalog.tests.iter().filter(|test| stages.contains(&test.stage()));
+            let tests = tests.map(|test| (test.id.clone(), SavedGrade::default())).collect();
+            SavedGrades { tests, completion: None }
+        };
+        let complete =
+            |before, now| passing(now).newly_complete(&catalog, &passing(before)).map(|stage| &*stage.id);
+        assert_eq!(complete(&["2a", "2b"], &["2a", "2b", "3a"]), Some("3a"));
+        assert_eq!(complete(&["2a", "3a"], &["2a", "2b", "3a"]), Some("2b"));
+        assert_eq!(complete(&["2a", "2b"], &["2a", "2b"]), None);
+    }
 }

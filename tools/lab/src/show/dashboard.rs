@@ -6,6 +6,7 @@ use std::iter;
 use labgrading::{Catalog, Class, Test};
 
 use super::grades::some;
+use super::warnings::and_more;
 use super::watch::WatchScreen;
 use crate::run::saved_grades::SavedGrades;
 use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, clipped, fitted, painted, wrapped};
@@ -20,7 +21,7 @@ pub(crate) fn pane_height(size: Size) -> usize {
 pub(crate) struct Dashboard<'a> {
     pub(crate) catalog: &'a Catalog,
     pub(crate) saved: &'a SavedGrades,
-    /// The test whose stage is shown.
+    /// The test whose stage and task are shown.
     pub(crate) test: Option<&'a Test>,
     pub(crate) results: &'a WatchScreen,
     /// What the grader is doing, unless it is idle.
@@ -62,15 +63,16 @@ impl Dashboard<'_> {
         let open = BTreeSet::from_iter(
             all.iter().filter(|test| saved.is_open(&test.id)).filter_map(|test| test.task),
         );
+        let current = if saved.is_open(&test.id) { test.task } else { open.first().copied() };
         let mark = |task| match open.contains(&task) {
             false => '#',
-            true if open.first() == Some(&task) => '>',
+            true if current == Some(task) => '>',
             true => '.',
         };
         let bar = String::from_iter(
             BTreeSet::from_iter(all.iter().filter_map(|test| test.task)).into_iter().map(mark),
         );
-        let task = open.first().map_or("tasks".into(), |task| format!("task {task} of {}", bar.len()));
+        let task = current.map_or("tasks".into(), |task| format!("task {task} of {}", bar.len()));
         let [scored, possible] =
             [&passed, &all].map(|tests| tests.iter().map(|test| test.points).sum::<u32>());
         let (id, title) = (stage.id.to_uppercase(), &stage.title);
@@ -88,12 +90,22 @@ impl Dashboard<'_> {
             None if !error.is_empty() => {
                 (BAD, "Your code cannot be run. Fix the first error, and save.".into())
             }
-            None if !changes.red.is_empty() => (BAD, format!("Now failing: {}", some(&changes.red, 1))),
+            None if !changes.red.is_empty() => (BAD, self.regressions()),
             None if !changes.green.is_empty() => (GOOD, format!("Now passing: {}", some(&changes.green, 1))),
             None if changes.further.is_some() => {
                 (GOOD, "Progress: the tests get past another `todo!`.".into())
             }
             None => (anstyle::Style::new(), "Save a file to rerun the tests.".into()),
+        }
+    }
+
+    /// Counts the tests that used to pass. Only the test that is shown is named.
+    fn regressions(&self) -> String {
+        let red = &self.results.changes.red;
+        match (self.test.filter(|test| red.contains(&test.id)), red.len()) {
+            (Some(test), count) => format!("Now failing: {}{}", test.id, and_more(count)),
+            (None, 1) => "1 other test has started to fail. Press l for the list.".into(),
+            (None, count) => format!("{count} other tests have started to fail. Press l for the list."),
         }
     }
 }

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use labgrading::{Catalog, Class, Evidence, FailureReport, SeedRange};
+use labgrading::{Catalog, Class, FailureReport, SeedRange, Test};
 
 use super::warnings::{self, NAMES, and_more, indented};
 use crate::kit::{Code, Given};
@@ -48,7 +48,7 @@ pub fn grade_line(grade: &Grade) -> String {
 /// Which reports are printed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reports {
-    /// Only the simplest, directly above the score, so that it stays on the screen.
+    /// Only the chosen test's, directly above the score, so that it stays on the screen.
     One,
     /// The most informative ones, and the costliest.
     Few,
@@ -56,15 +56,17 @@ pub(crate) enum Reports {
     All,
 }
 
-/// Formats everything that follows the tests that passed before the first failure.
+/// Formats everything that follows the tests that passed before the first failure. `chosen` is the test to work on.
 pub(crate) fn results(
     catalog: &Catalog,
     grades: &Grades,
+    chosen: Option<&Test>,
     code: Code,
     width: usize,
     reports: Reports,
 ) -> String {
-    let causes = causes(grades);
+    let chosen = grades.reportable(chosen);
+    let causes = causes(grades, chosen);
     let mut text = passed_after_failure(grades);
     text.extend(causes.iter().map(|cause| cause.line(width, reports == Reports::One)));
     text.push_str(&warnings::of_tests(catalog, grades, width));
@@ -73,8 +75,8 @@ pub(crate) fn results(
         format!("\nTo look for a shorter failing run: cargo lab search {stage}{}\n", code.suffix)
     });
     let (search, notes) = (search.unwrap_or_default(), notes(grades, code));
-    if let (Reports::One, Some(simplest)) = (reports, simplest(grades)) {
-        let others = if reported.len() > 1 {
+    if reports == Reports::One && !reported.is_empty() {
+        let others = if reported.len() > usize::from(chosen.is_some()) {
             "\nTo see a report for each of these failures, add --all-reports.\n"
         } else {
             ""
@@ -90,7 +92,8 @@ pub(crate) fn results(
         text.extend((!is_one_stage).then(|| points(catalog, grades)));
         return text
             + &fitted(&format!("{notes}{others}{search}"), width)
-            + &format!("\n{}\n", report_of(simplest, width))
+            + &chosen.map(|grade| format!("\n{}", report_of(grade, width))).unwrap_or_default()
+            + "\n"
             + &painted(STRONG, score)
             + "\n";
     }
@@ -114,22 +117,6 @@ pub(crate) fn results(
 
 pub(super) fn report_of(grade: &Grade, width: usize) -> String {
     rendered(&grade.report().unwrap_or_default(), width)
-}
-
-/// The one failure to read: in the first stage that fails, a checkpoint's if one states a mistake.
-fn simplest(grades: &Grades) -> Option<&Grade> {
-    let failed = grades
-        .0
-        .iter()
-        .filter(|grade| is_reportable(grade))
-        .filter_map(|grade| Some((grade, grade.failure()?)));
-    let stage = failed.clone().next()?.0.test.stage();
-    let failed = failed.filter(|(grade, _)| grade.test.stage() == stage);
-    let has_checkpoint = failed
-        .clone()
-        .any(|(grade, failure)| grade.test.is_checkpoint && failure.evidence != Evidence::Silence);
-    let candidates = failed.filter(|(grade, _)| grade.test.is_checkpoint || !has_checkpoint);
-    Some(candidates.min_by_key(|(grade, failure)| rank(&grade.test, failure))?.0)
 }
 
 /// The first stage whose checkpoints pass, while a randomized test has a kind of failure that the search detects.
@@ -156,19 +143,15 @@ fn passed_after_failure(grades: &Grades) -> String {
     format!("{word}  {points:>7}  {}{}\n", passed[0].test.id, and_more(passed.len()))
 }
 
-/// The failure with the most useful report; `None` if no failure has a report.
-pub(super) fn most_informative(grades: &Grades) -> Option<&FailureReport> {
-    causes(grades).first().filter(|cause| cause.has_report()).map(Cause::failure)
-}
-
 /// One representative grade for each cause of failure, most informative first.
 pub fn telling(grades: &Grades) -> Vec<&Grade> {
-    causes(grades).iter().filter(|cause| cause.has_report()).map(|cause| cause.first().0).collect()
+    causes(grades, None).iter().filter(|cause| cause.has_report()).map(|cause| cause.first().0).collect()
 }
 
 /// Formats a failure that is reported while other tests are still running.
 pub(crate) fn early_failure(grade: &Grade, width: usize) -> String {
-    let cause = Cause { grades: grade.failure().map(|failure| (grade, failure)).into_iter().collect() };
+    let cause =
+        Cause { grades: grade.failure().map(|failure| (grade, failure)).into_iter().collect(), chosen: None };
     format!("{}{:NAMES$}The other tests are still running.\n", cause.line(width, false), "")
 }
 
@@ -176,10 +159,12 @@ pub(crate) fn early_failure(grade: &Grade, width: usize) -> String {
 struct Cause<'a> {
     /// The grades and their failures, in catalogue order.
     grades: Vec<(&'a Grade, &'a FailureReport)>,
+    /// The index of the test to work on, if it is among them.
+    chosen: Option<usize>,
 }
 
-/// Groups the failures by cause, most informative first.
-fn causes(grades: &Grades) -> Vec<Cause<'_>> {
+/// Groups the failures by cause, starting with that of `chosen`, and then most informative first.
+fn causes<'a>(grades: &'a Grades, chosen: Option<&Grade>) -> Vec<Cause<'a>> {
     let mut causes: Vec<Cause<'_>> = Vec::new();
     for grade in &grades.0 {
         let Some(failure) = grade.failure() else { continue };
@@ -190,17 +175,22 @@ fn causes(grades: &Grades) -> Vec<Cause<'_>> {
         };
         match causes.iter_mut().find(|cause| is_alike(cause.failure())) {
             Some(cause) => cause.grades.push((grade, failure)),
-            None => causes.push(Cause { grades: vec![(grade, failure)] }),
+            None => causes.push(Cause { grades: vec![(grade, failure)], chosen: None }),
         }
+    }
+    for cause in &mut causes {
+        let is_chosen = |grade: &Grade| chosen.is_some_and(|chosen| chosen.test.id == grade.test.id);
+        cause.chosen = cause.grades.iter().position(|(grade, _)| is_chosen(grade));
     }
     causes.sort_by(|one, other| one.rank().cmp(&other.rank()));
     causes
 }
 
 impl<'a> Cause<'a> {
-    /// The most informative failure, and its test.
+    /// The chosen failure or else the most informative one, and its test.
     fn first(&self) -> (&'a Grade, &'a FailureReport) {
-        let first = self.grades.iter().min_by_key(|(grade, failure)| rank(&grade.test, failure));
+        let best = || self.grades.iter().min_by_key(|(grade, failure)| rank(&grade.test, failure));
+        let first = self.chosen.map(|index| &self.grades[index]).or_else(best);
         *first.expect("a cause has a failure")
     }
 
@@ -210,7 +200,7 @@ impl<'a> Cause<'a> {
 
     fn rank(&self) -> impl Ord {
         let (grade, failure) = self.first();
-        (!is_reportable(grade), rank(&grade.test, failure))
+        (self.chosen.is_none(), !is_reportable(grade), rank(&grade.test, failure))
     }
 
     fn cost(&self) -> u32 {

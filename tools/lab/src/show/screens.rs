@@ -105,7 +105,7 @@ fn the_results_of_a_stage() {
         "screen-test",
         &format!(
             "{passed}{}\n{changed}",
-            results(&catalog, &grades, Code::STUDENT, WIDTH, super::Reports::Few)
+            results(&catalog, &grades, None, Code::STUDENT, WIDTH, super::Reports::Few)
         ),
     );
 }
@@ -121,7 +121,7 @@ fn the_search_is_suggested_for_a_violation_that_the_checkpoints_miss() {
                 false => Outcome::Failed(failure(class, "a rule", Evidence::Act, "a violation")),
             };
         }
-        results(&catalog, &grades, Code::STUDENT, WIDTH, super::Reports::Few)
+        results(&catalog, &grades, None, Code::STUDENT, WIDTH, super::Reports::Few)
             .contains(": cargo lab search 2b\n")
     };
     assert!(is_suggested(Class::Safety, true));
@@ -141,7 +141,10 @@ fn many_failures_fold_the_passed_tests_and_report_the_costliest_cause() {
             Some(_) => Outcome::Passed,
         };
     }
-    check("screen-many-failures", &results(&catalog, &grades, Code::STUDENT, WIDTH, super::Reports::Few));
+    check(
+        "screen-many-failures",
+        &results(&catalog, &grades, None, Code::STUDENT, WIDTH, super::Reports::Few),
+    );
 }
 
 #[test]
@@ -168,7 +171,7 @@ fn each_rule_gets_one_warning_and_costs_no_points() {
         Grade { test: test.clone(), seeds: vec![SeedRange { first: 1, last: 20 }], run, partial: None }
     };
     let grades = Grades(catalog.tests_of("2c").map(grade).collect());
-    check("screen-warnings", &results(&catalog, &grades, Code::STUDENT, WIDTH, super::Reports::Few));
+    check("screen-warnings", &results(&catalog, &grades, None, Code::STUDENT, WIDTH, super::Reports::Few));
 }
 
 #[test]
@@ -183,7 +186,7 @@ fn a_lab_names_what_it_was_graded_on_once() {
     // The stages of lab 3 are not contiguous.
     let grades =
         Grades(["3a", "2e", "3c"].into_iter().flat_map(|id| catalog.tests_of(id)).map(grade).collect());
-    let screen = results(&catalog, &grades, Code::STUDENT, WIDTH, super::Reports::Few);
+    let screen = results(&catalog, &grades, None, Code::STUDENT, WIDTH, super::Reports::Few);
     assert_eq!(screen.matches("Lab 3 was graded on top of").count(), 1, "{screen}");
 }
 
@@ -206,14 +209,14 @@ fn the_progress_in_the_middle_of_a_stage() {
     }
     check(
         "screen-status",
-        &status(&catalog, &last, catalog.stage("2b"), |_| false, "Next: 2b::resends\n", Size::USUAL),
+        &status(&catalog, &last, catalog.test("2b::resends"), |_| false, "Next: 2b::resends\n", Size::USUAL),
     );
     check(
         "screen-status-at-first",
         &status(
             &catalog,
             &SavedGrades::default(),
-            catalog.stage("2a"),
+            catalog.tests.first(),
             |_| false,
             "Next: 2a::vote_table\n",
             Size::USUAL,
@@ -230,12 +233,13 @@ fn the_progress_leaves_room_for_cargo_and_the_prompt_in_every_stage() {
     let verbose = Outcome::Failed(failure(Class::Safety, "a rule", Evidence::Line, &"word ".repeat(500)));
     let mut last = SavedGrades::default();
     for stage in &catalog.stages {
+        let first = catalog.tests_of(&stage.id).next();
         for result in [outcome("2b::sends_entries"), outcome("2b::resends"), verbose.clone(), Outcome::Passed]
         {
             last.tests.extend(
                 catalog.tests_of(&stage.id).map(|test| (test.id.clone(), remembered(result.clone()))),
             );
-            for (current, lines) in [(Some(stage), 2), (Some(stage), 9), (Some(stage), 40), (None, 4)] {
+            for (current, lines) in [(first, 2), (first, 9), (first, 40), (None, 4)] {
                 let screen =
                     status(&catalog, &last, current, |_| false, &"Next\n".repeat(lines), Size::USUAL);
                 let screen = anstream::adapter::strip_str(&screen).to_string();
@@ -260,7 +264,7 @@ fn stages_that_do_not_fit_share_a_line() {
     let next = "Next: 4C\n      cargo lab replay\n      cargo lab hint\n";
     check(
         "screen-status-folded",
-        &status(&catalog, &last, catalog.stage("4c"), |_| false, next, Size::USUAL),
+        &status(&catalog, &last, catalog.tests_of("4c").next(), |_| false, next, Size::USUAL),
     );
 }
 
@@ -268,7 +272,8 @@ fn stages_that_do_not_fit_share_a_line() {
 fn a_test_gets_further_only_if_its_last_todo_is_gone() {
     let (grades, id) = (grades(&sample_catalog()), "2b::sends_entries");
     let after = |last: SavedGrade, todos: &[Todo]| {
-        let before = SavedGrades { tests: [(id.to_owned(), last)].into() };
+        let mut before = SavedGrades::default();
+        before.tests.insert(id.to_owned(), last);
         let changed = Changes { green: Vec::new(), ..Changes::since(&before, &grades, todos) };
         anstream::adapter::strip_str(&changes(&changed, 1, WIDTH)).to_string()
     };
@@ -289,14 +294,13 @@ fn remembered(outcome: Outcome) -> SavedGrade {
         Outcome::Failed(failure) => Some(failure),
     };
     SavedGrade {
-        source: String::new(),
         class: failure.as_ref().map(|failure| failure.class),
         summary: failure.as_ref().map(|failure| failure.summary.clone()).unwrap_or_default(),
         is_line: failure.as_ref().is_some_and(|failure| failure.evidence == Evidence::Line),
         evidence: failure.as_ref().map(|failure| failure.evidence),
         cause: failure.map(|failure| failure.cause).unwrap_or_default(),
         seed: Some(3),
-        passed: 0,
+        ..SavedGrade::default()
     }
 }
 
@@ -371,6 +375,7 @@ fn a_watched_stage_never_takes_more_than_the_screen() {
         grades: Some(grades(&catalog)),
         left: 3,
         changes,
+        chosen: catalog.test("2b::resends").cloned(),
         next,
         ..WatchScreen::default()
     };
@@ -402,6 +407,58 @@ fn a_terminal_gets_one_report_at_the_end() {
     let catalog = sample_catalog();
     check(
         "screen-one-report",
-        &results(&catalog, &grades(&catalog), Code::STUDENT, WIDTH, super::Reports::One),
+        &results(
+            &catalog,
+            &grades(&catalog),
+            catalog.test("2b::resends"),
+            Code::STUDENT,
+            WIDTH,
+            super::Reports::One,
+        ),
     );
+}
+
+#[test]
+fn the_chosen_failure_comes_first_and_a_todo_needs_no_report() {
+    let catalog = sample_catalog();
+    let screen =
+        |id, reports| results(&catalog, &grades(&catalog), catalog.test(id), Code::STUDENT, WIDTH, reports);
+    for reports in [super::Reports::One, super::Reports::Few] {
+        let screen = anstream::adapter::strip_str(&screen("2b::backs_up", reports)).to_string();
+        let first = |start| screen.lines().find(|line| line.starts_with(start)).unwrap();
+        assert!(first("FAIL    ").contains("2b::backs_up and "), "{screen}");
+        assert_eq!(first("FAIL  ("), "FAIL  (liveness)");
+    }
+    let unwritten = screen("2b::sends_entries", super::Reports::One);
+    assert!(!unwritten.contains("FAIL  (") && unwritten.contains("--all-reports"), "{unwritten}");
+}
+
+#[test]
+fn the_heading_and_the_status_line_of_watch_follow_the_chosen_test() {
+    let (catalog, mut saved) = (sample_catalog(), SavedGrades::default());
+    saved.tests.extend(catalog.tests_of("2b").map(|test| (test.id.clone(), SavedGrade::default())));
+    let failing = ["2b::refused_votes_keep_timer", "2b::old_append_after_newer"].map(String::from);
+    saved
+        .tests
+        .extend(failing.clone().map(|id| (id, SavedGrade::violating("ONLY_CONFLICTS_GO", Evidence::Act))));
+    let screen = |red: &[String]| {
+        let changes = Changes { red: red.into(), ..Changes::default() };
+        let (results, test) = (&WatchScreen { changes, ..WatchScreen::default() }, catalog.test(&failing[1]));
+        let (catalog, saved) = (&catalog, &saved);
+        super::dashboard::Dashboard {
+            catalog,
+            saved,
+            test,
+            results,
+            progress: None,
+            text: "",
+            scroll: 0,
+            keys: "",
+        }
+        .draw(Size::USUAL)
+    };
+    let both = screen(&failing);
+    assert!(both.contains("task 4 of 6 [##.>##]"), "{both}");
+    assert!(both.contains("Now failing: 2b::old_append_after_newer and 1 more"), "{both}");
+    assert!(screen(&failing[..1]).contains("1 other test has started to fail"));
 }

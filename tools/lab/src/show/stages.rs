@@ -24,17 +24,18 @@ const ROWS_TAKEN: usize = 3;
 /// The rows that the stages leave free for a failing test.
 const FAILURE_ROWS: usize = 6;
 
-/// Formats the progress for a terminal of this size, with the tests of the `current` stage and the `next` step.
+/// Formats the progress for a terminal of this size, with the tests of the `chosen` one's stage and the `next` step.
 pub(crate) fn status(
     catalog: &Catalog,
     last: &SavedGrades,
-    current: Option<&Stage>,
+    chosen: Option<&Test>,
     is_given: impl Fn(&Stage) -> bool,
     next: &str,
     size: Size,
 ) -> String {
     let (counting, optional): (Vec<&Stage>, Vec<&Stage>) =
         catalog.stages.iter().partition(|stage| last.counts(stage));
+    let current = chosen.and_then(|test| catalog.stage(test.stage()));
     let is_first_run = last.tests.is_empty();
     let welcome = current.filter(|_| is_first_run).map(|stage| welcome(catalog, stage)).unwrap_or_default();
     let below = cut(&fitted(&format!("\n{welcome}{next}"), size.columns), size.rows / 2);
@@ -57,7 +58,7 @@ pub(crate) fn status(
     }
 
     let rest = Size { rows: room.saturating_sub(stages.lines().count()), ..size };
-    let tests = current.filter(|_| !is_first_run).and_then(|stage| expanded(catalog, last, stage, rest));
+    let tests = chosen.filter(|_| !is_first_run).and_then(|test| expanded(catalog, last, test, rest));
     format!("{stages}{optional}{}{below}", tests.unwrap_or_default())
 }
 
@@ -136,10 +137,13 @@ impl Open<'_> {
     }
 }
 
-/// The tests of a stage that have not passed, grouped by cause; `None` if not even one fits in `room`.
-fn expanded(catalog: &Catalog, last: &SavedGrades, stage: &Stage, room: Size) -> Option<String> {
+/// The open tests of the `chosen` one's stage, starting with it and grouped by cause; `None` if not even one fits in `room`.
+fn expanded(catalog: &Catalog, last: &SavedGrades, chosen: &Test, room: Size) -> Option<String> {
+    let stage = catalog.stage(chosen.stage())?;
+    let mut tests = Vec::from_iter(next_step::open_tests(catalog, last, stage));
+    tests.sort_by_key(|test| test.id != chosen.id);
     let mut open: Vec<Open<'_>> = Vec::new();
-    for test in next_step::open_tests(catalog, last, stage) {
+    for test in tests {
         let last = last.tests.get(&test.id);
         let cause = |last: Option<&SavedGrade>| {
             last.filter(|last| last.class != Some(Class::NotStarted)).map(|last| last.cause.clone())

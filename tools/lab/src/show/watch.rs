@@ -1,7 +1,8 @@
 //! The results of `cargo lab watch`, and their text in a file or a pipe.
 
+use labgrading::Test;
+
 use super::changes;
-use super::grades::most_informative;
 use crate::run::grade::{Grade, Grades};
 use crate::run::saved_grades::Changes;
 use crate::terminal::{BAD, DULL, GOOD, STRONG, painted};
@@ -21,6 +22,8 @@ pub(crate) struct WatchScreen {
     /// The number of tests that have yet to run.
     pub(crate) left: usize,
     pub(crate) changes: Changes,
+    /// The test to work on.
+    pub(crate) chosen: Option<Test>,
     pub(crate) next: String,
 }
 
@@ -44,7 +47,9 @@ pub(crate) fn watched(watched: &WatchScreen) -> String {
     let warnings = watch_warnings(&watched.warnings);
     let above = format!("{heading}\n{warnings}{}", changes(&watched.changes, CHANGES_SHOWN, usize::MAX));
     let below = format!("{}Press q to quit. Saving a file reruns the tests.\n", watched.next);
-    let report = watched.grades.as_ref().and_then(most_informative).map(|failure| failure.report.as_str());
+    let report =
+        watched.grades.as_ref().and_then(|grades| grades.reportable(watched.chosen.as_ref())?.failure());
+    let report = report.map(|failure| failure.report.as_str());
     let body = String::from_iter(report.unwrap_or(&watched.error).lines().flat_map(|line| [line, "\n"]));
     format!("{above}\n{body}\n{below}")
 }

@@ -7,15 +7,19 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::terminal;
+use crate::terminal::{self, interrupt};
 
 /// The refresh interval.
 const TICK: Duration = Duration::from_millis(250);
 
+/// In the output of a background job, this starts a line that replaces its progress line.
+pub(crate) const JOB_PROGRESS: char = '\u{1}';
+
 /// True while an exclusive line exists.
 static IS_TAKEN: AtomicBool = AtomicBool::new(false);
 
-/// A progress line on standard error, shown until the value is dropped. It appears only on a terminal.
+/// A progress line on standard error, shown until the value is dropped. It appears only on a terminal, which may be
+/// that of `watch`.
 pub struct Progress {
     line: Arc<Mutex<Line>>,
     /// Dropped to stop the updates; `None` if the line is not shown.
@@ -27,7 +31,8 @@ impl Progress {
     /// Shows a line with this text and the elapsed time.
     pub fn new(text: impl Into<String>) -> Progress {
         let line = Arc::new(Mutex::new(Line { text: text.into(), since: Instant::now(), shown: 0 }));
-        let over = (terminal::can_rewrite() && !IS_TAKEN.load(Ordering::Relaxed)).then(|| {
+        let is_seen = terminal::can_rewrite() || interrupt::is_background_job();
+        let over = (is_seen && !IS_TAKEN.load(Ordering::Relaxed)).then(|| {
             lock(&line).draw();
             let (over, is_over) = mpsc::channel::<()>();
             let line = line.clone();
@@ -110,8 +115,12 @@ impl Line {
             return;
         }
         let rest = " ".repeat(self.shown.saturating_sub(length));
+        let update = match interrupt::is_background_job() {
+            true => format!("{JOB_PROGRESS}{text}\n"),
+            false => format!("\r{text}{rest}\r{text}"),
+        };
         let mut err = std::io::stderr().lock();
         // If standard error is closed, the update can be dropped.
-        let _ = write!(err, "\r{text}{rest}\r{text}").and_then(|()| err.flush());
+        let _ = err.write_all(update.as_bytes()).and_then(|()| err.flush());
     }
 }

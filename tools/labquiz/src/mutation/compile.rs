@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use lab::Error;
-use lab::build::{CompileError, Span};
+use lab::build::{LocatedError, Span};
 
 use super::edits::Edited;
 use super::mutated::{Mutated, Source};
@@ -21,7 +21,7 @@ impl Mutated {
     pub fn compiling(
         &self,
         mut wanted: BTreeSet<usize>,
-        compile: impl Fn(&BTreeSet<usize>) -> Result<Vec<CompileError>, Error>,
+        compile: impl Fn(&BTreeSet<usize>) -> Result<Vec<LocatedError>, Error>,
     ) -> Result<BTreeSet<usize>, Error> {
         for _ in 0..ROUNDS_MAX {
             let errors = compile(&wanted)?;
@@ -40,7 +40,7 @@ impl Mutated {
     }
 
     /// The mutants whose code contains the error. Failing that, those that overlap it, or else all in its function.
-    fn blamed(&self, error: &CompileError, edited: &[(&Source, Edited)]) -> BTreeSet<usize> {
+    fn blamed(&self, error: &LocatedError, edited: &[(&Source, Edited)]) -> BTreeSet<usize> {
         let file_of = |span: &Span| {
             let name = span.file_name.replace('\\', "/");
             edited

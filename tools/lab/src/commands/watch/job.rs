@@ -7,6 +7,7 @@ use std::time::Instant;
 use std::{env, thread};
 
 use crate::terminal::interrupt::UNTIL_INPUT_CLOSES;
+use crate::terminal::progress::JOB_PROGRESS;
 
 /// The command ends when this is dropped, or when this process is killed: either closes its input.
 pub(super) struct Job {
@@ -14,7 +15,27 @@ pub(super) struct Job {
     child: Child,
     begun: Instant,
     lines: Receiver<String>,
-    output: String,
+    output: Output,
+}
+
+/// What a command has printed.
+#[derive(Default)]
+struct Output {
+    text: String,
+    /// Its latest progress line, which is empty between phases.
+    progress: String,
+}
+
+impl Output {
+    fn add(&mut self, line: &str) {
+        match line.split_once(JOB_PROGRESS) {
+            Some((unfinished, progress)) => {
+                self.text.push_str(unfinished);
+                progress.clone_into(&mut self.progress);
+            }
+            None => self.text.extend([line, "\n"]),
+        }
+    }
 }
 
 impl Job {
@@ -33,10 +54,10 @@ impl Job {
             .spawn()?;
         let (sender, lines) = mpsc::channel();
         thread::spawn(move || {
-            BufReader::new(reader).lines().map_while(Result::ok).try_for_each(|line| sender.send(line + "\n"))
+            BufReader::new(reader).lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
         });
         Ok(Job {
-            output: format!("$ cargo lab {}\n", arguments.join(" ")),
+            output: Output { text: format!("$ cargo lab {}\n", arguments.join(" ")), ..Output::default() },
             arguments,
             child,
             begun: Instant::now(),
@@ -48,16 +69,31 @@ impl Job {
         matches!(self.child.try_wait(), Ok(None))
     }
 
-    /// Its output so far.
+    /// Its output so far, and its progress.
     pub(super) fn text(&mut self) -> String {
-        self.output.extend(self.lines.try_iter());
-        match self.is_running() {
+        self.lines.try_iter().for_each(|line| self.output.add(&line));
+        let is_running = self.is_running();
+        let Output { text, progress } = &self.output;
+        match is_running {
             true => format!(
-                "{}\nRunning for {} s. It continues if you go back, and ends when you quit.",
-                self.output,
+                "{text}{progress}\n\nRunning for {} s. It continues if you go back, and ends when you quit.",
                 self.begun.elapsed().as_secs()
             ),
-            false => self.output.clone(),
+            false => text.clone(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_progress_line_replaces_the_last_one() {
+        let mut output = Output::default();
+        for line in ["\u{1}building", "a warning", "\u{1}run 1 of 9", "\u{1}run 5 of 9"] {
+            output.add(line);
+        }
+        assert_eq!((&*output.text, &*output.progress), ("a warning\n", "run 5 of 9"));
     }
 }

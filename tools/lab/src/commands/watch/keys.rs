@@ -4,7 +4,7 @@ use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
 
 /// For each letter that `watch` uses, the letters on the same key of the standard Russian, Ukrainian, Greek, Hebrew and
 /// Arabic layouts. Terminals report only the letter, not the key.
-const SAME_KEY: [(char, &str); 8] = [
+const SAME_KEY: [(char, &str); 9] = [
     ('b', "иβנ"),
     ('d', "вδגي"),
     ('h', "рηיا"),
@@ -13,6 +13,7 @@ const SAME_KEY: [(char, &str); 8] = [
     ('l', "дλךم"),
     ('n', "тνמى"),
     ('s', "ыіσדس"),
+    ('t', "еτאف"),
 ];
 
 /// The same for `q`. The Greek and Hebrew layouts have punctuation there.

@@ -8,7 +8,7 @@ use super::files::Snapshot;
 use crate::error::Error;
 use crate::kit::{Code, Kit, todos, ungraded};
 use crate::run::grade::Grades;
-use crate::run::next_step::Work;
+use crate::run::next_step::{Work, choose};
 use crate::run::runner;
 use crate::run::saved_grades::{self, SavedGrades};
 use crate::show::WatchScreen;
@@ -27,6 +27,8 @@ pub(super) enum Update {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Outcome {
     Finished,
+    /// The round has completed the current stage, so the next stage must be graded.
+    Advanced,
     /// The round was cancelled, or its files changed. It must be repeated, even if the change has been undone.
     Abandoned,
 }
@@ -35,6 +37,8 @@ pub(super) struct Round<'a> {
     catalog: &'a Catalog,
     kit: &'a Kit,
     tests: Vec<&'a Test>,
+    /// False if the student has selected the tests.
+    follows_course: bool,
     /// The student's modules that the tests are built from.
     modules: BTreeSet<&'static str>,
     /// The files at the start of the round.
@@ -54,7 +58,7 @@ impl<'a> Round<'a> {
         let affected = work.affected().into_iter().filter_map(|test| catalog.test(&test.id));
         let tests: Vec<&Test> = if selected.is_empty() { affected.collect() } else { selected.to_vec() };
         let modules = tests.iter().flat_map(|test| Code::STUDENT.students_modules(test.lab())).collect();
-        Ok(Round { catalog, kit, tests, modules, files })
+        Ok(Round { catalog, kit, tests, follows_course: selected.is_empty(), modules, files })
     }
 
     /// True if the code that this round grades differs from that in `files`.
@@ -102,7 +106,8 @@ impl<'a> Round<'a> {
         let seeds = |test: &Test| SeedRange { first: 1, last: test.seeds };
         let last = saved_grades::read(kit)?;
         let mut grades = Grades(Vec::new());
-        for part in in_parts(tests, &last) {
+        let mut outcome = Outcome::Finished;
+        for part in in_parts(catalog, tests, &last) {
             let binaries = build::stages(catalog, kit, &part, Code::STUDENT, Some(errors))?;
             publish(Update::Built);
             let new = runner::all(&part, &binaries, seeds, |_| {})?;
@@ -111,27 +116,30 @@ impl<'a> Round<'a> {
                 return Ok(Outcome::Abandoned);
             }
             new.keep_traces(kit)?;
-            let (now, _) = saved_grades::update(kit, &binaries, &new)?;
+            let (now, _) = saved_grades::update(catalog, kit, &binaries, &new)?;
             grades.0.extend(new.0);
+            let work = Work::read(catalog, kit, &now, &[Code::STUDENT])?;
+            let chosen =
+                if self.follows_course { work.test() } else { work.test_among(tests.iter().copied()) };
+            let is_elsewhere = chosen.is_some_and(|chosen| tests.iter().all(|test| test.id != chosen.id));
+            outcome = if is_elsewhere { Outcome::Advanced } else { Outcome::Finished };
             publish(Update::Results(Box::new(WatchScreen {
                 error: String::new(),
                 warnings: warnings.to_vec(),
                 grades: Some(grades.clone()),
                 left: tests.len() - grades.0.len(),
                 changes: saved_grades::Changes::since(&last, &grades, &todos::remaining(kit)?),
-                next: Work::read(catalog, kit, &now, &[Code::STUDENT])?.describe(""),
+                chosen: chosen.cloned(),
+                next: work.describe_after(grades.reportable(chosen).and(chosen), ""),
             })));
         }
-        Ok(Outcome::Finished)
+        Ok(outcome)
     }
 }
 
 /// Splits `tests` into batches: the current test, then the remaining tests of each stage.
-fn in_parts<'a>(tests: &[&'a Test], last: &SavedGrades) -> Vec<Vec<&'a Test>> {
-    let open = || tests.iter().copied().filter(|test| last.is_open(&test.id));
-    let stage = open().next().map(Test::stage);
-    let open = open().filter(|test| Some(test.stage()) == stage);
-    let open = open.min_by_key(|test| test.task.unwrap_or(u32::MAX));
+fn in_parts<'a>(catalog: &Catalog, tests: &[&'a Test], last: &SavedGrades) -> Vec<Vec<&'a Test>> {
+    let open = choose(catalog, last, tests.iter().copied());
     let mut parts: Vec<Vec<&Test>> = open.into_iter().map(|test| vec![test]).collect();
     let rest: Vec<&Test> =
         tests.iter().copied().filter(|test| open.is_none_or(|open| open.id != test.id)).collect();

@@ -116,7 +116,7 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
     fn join(&mut self) {
         if let Some(thread) = self.thread.take() {
             let outcome = thread.join().unwrap_or_else(|payload| panic::resume_unwind(payload));
-            self.is_due |= outcome == Outcome::Abandoned;
+            self.is_due |= outcome != Outcome::Finished;
         }
     }
 }

@@ -9,9 +9,11 @@ use labtrace::report::Report;
 
 use super::job::Job;
 use super::round::Update;
-use crate::commands::hint;
+use crate::commands::hint::{self, Interface, Request};
 use crate::error::Error;
-use crate::kit::{Code, Kit, chapters};
+use crate::kit::chapters::{self, Passage};
+use crate::kit::{Code, Kit};
+use crate::run::compile_error;
 use crate::run::grade::is_reportable;
 use crate::run::next_step::Work;
 use crate::run::saved_grades::{self, SavedGrades};
@@ -20,7 +22,7 @@ use crate::show::WatchScreen;
 use crate::show::dashboard::{self, Dashboard};
 use crate::terminal::{self, Size};
 
-const KEYS: &str = "h hint  d debug  s search  b book  l list  q quit";
+const KEYS: &str = "h hint  t task  d debug  s search  b book  l list";
 const SEARCH_PURPOSE: &str =
     "The search looks for a short run that fails. It can miss a bug that a test has found.\n\n";
 const LIST_KEYS: &str = "up/down test  left/right stage  Enter choose  Esc back  q quit";
@@ -30,8 +32,13 @@ enum Pane<'a> {
     /// The compiler's errors, the current test's report, or what to write next.
     Main,
     Text(String),
-    /// A section of the book, in Markdown.
-    Book(String),
+    /// The hints for a task.
+    Task(String),
+    /// A part of the book. `is_new` until it has been scrolled to its start.
+    Book {
+        passage: Passage,
+        is_new: bool,
+    },
     /// The output of the job with this subcommand.
     Job(&'static str),
     /// The tests of this one's stage, with the cursor on it.
@@ -49,6 +56,8 @@ pub(super) struct Session<'a> {
     /// The test to work on, and what to say if it has no report.
     current: Option<&'a Test>,
     guidance: String,
+    /// Announces the stage that the last edit has completed.
+    completion: String,
     /// The current test before the last edit.
     previous: Option<&'a Test>,
     results: WatchScreen,
@@ -64,7 +73,7 @@ pub(super) struct Session<'a> {
 
 impl<'a> Session<'a> {
     pub(super) fn new(catalog: &'a Catalog, kit: &'a Kit, selected: Vec<&'a Test>) -> Session<'a> {
-        let (guidance, results, saved, reports, jobs) = Default::default();
+        let (guidance, completion, results, saved, reports, jobs) = Default::default();
         let mut session = Session {
             catalog,
             kit,
@@ -74,6 +83,7 @@ impl<'a> Session<'a> {
             current: None,
             previous: None,
             guidance,
+            completion,
             results,
             saved,
             reports,
@@ -90,7 +100,10 @@ impl<'a> Session<'a> {
         self.previous = self.current;
         // It was searching the old code.
         self.end_search();
-        self.show(Pane::Main);
+        // The student may be reading these while typing, in an editor that saves automatically.
+        if !matches!(self.pane, Pane::Book { .. } | Pane::Task(_) | Pane::List(_)) {
+            self.show(Pane::Main);
+        }
     }
 
     pub(super) fn end_search(&mut self) {
@@ -133,6 +146,7 @@ impl<'a> Session<'a> {
                 work.test_among(self.selected.iter().copied())
             };
             self.current = self.chosen.or(next.and_then(|test| self.catalog.test(&test.id)));
+            self.completion = self.current.map(|_| work.completion("")).unwrap_or_default();
             self.guidance = match self.current {
                 Some(test) => work.guidance(test),
                 None if self.selected.is_empty() => work.describe(""),
@@ -196,7 +210,7 @@ impl<'a> Session<'a> {
                 if let Some(pane) = self.position().and_then(|test| self.pane_for(key, test).transpose()) {
                     self.show(pane.unwrap_or_else(|error| Pane::Text(error.to_string())));
                     // The newest hint is the last.
-                    self.scroll = if key == 'h' { usize::MAX } else { 0 };
+                    self.scroll = if matches!(key, 'h' | 't') { usize::MAX } else { 0 };
                 }
             }
             _ => {}
@@ -222,10 +236,19 @@ impl<'a> Session<'a> {
     fn pane_for(&mut self, key: char, test: &'a Test) -> Result<Option<Pane<'a>>, Error> {
         Ok(Some(match key {
             'h' | 'd' | 's' if !self.results.error.is_empty() => {
-                Pane::Text("Your code cannot be run yet. Press Esc to see the error.".into())
+                let hint =
+                    compile_error::current(self.kit)?.filter(|_| key == 'h').map(|build| build.error.hint());
+                let text = hint.unwrap_or("Your code cannot be run yet.\n".into());
+                Pane::Text(text + "\nPress Esc to see the error.")
             }
-            'h' => Pane::Text(hint::next(self.kit, &self.saved, test, "Press h")?),
-            'b' => Pane::Book(chapters::section(self.kit, self.stage_of(test), test.task)?),
+            'h' if self.reports.contains_key(&test.id) || self.saved.has_passed(&test.id) => {
+                Pane::Text(self.hint(Request::Obstacle(test))?)
+            }
+            'h' => Pane::Task(self.hint(Request::Obstacle(test))?),
+            't' => Pane::Task(self.hint(Request::Task(test))?),
+            'b' => {
+                Pane::Book { passage: chapters::passage(self.kit, self.stage_of(test), test)?, is_new: true }
+            }
             'l' => Pane::List(test),
             'd' if self.reports.contains_key(&test.id) => self.start("play", &test.id)?,
             'd' => Pane::Text(format!("{} has no failing run to debug.", test.id)),
@@ -239,6 +262,10 @@ impl<'a> Session<'a> {
             )),
             _ => return Ok(None),
         }))
+    }
+
+    fn hint(&self, request: Request<'_>) -> Result<String, Error> {
+        hint::next(self.catalog, self.kit, &self.saved, request, Interface::Watch)
     }
 
     /// Starts a command. A search that is still running is only shown again.
@@ -265,7 +292,16 @@ impl<'a> Session<'a> {
             None => terminal::fitted(&self.guidance, width),
         };
         let warnings = String::from_iter(warnings.iter().map(|warning| format!("warning: {warning}\n\n")));
-        let news = self.new_task().filter(|_| error.is_empty() && report.is_some()).unwrap_or_default();
+        let news = match (self.current, report) {
+            _ if !error.is_empty() => String::new(),
+            (Some(test), Some(_)) if !self.completion.is_empty() => {
+                let (done, next) = (&self.completion, test.stage().to_uppercase());
+                format!("{done}\n{next} continues with this failure; press b to read about it.\n\n")
+            }
+            (_, Some(_)) => self.new_task().unwrap_or_default(),
+            _ if !self.completion.is_empty() => format!("{}\n", self.completion),
+            _ => String::new(),
+        };
         terminal::fitted(&(warnings + &news), width) + &body
     }
 
@@ -282,15 +318,23 @@ impl<'a> Session<'a> {
 
     /// The whole screen. `progress` says what the grader is doing, unless it is idle.
     pub(super) fn frame(&mut self, size: Size, progress: Option<&str>) -> String {
-        let (mut shown, mut keys) = (self.position(), format!("Esc back  {KEYS}"));
+        let course = if self.selected.is_empty() && self.chosen.is_none() { "" } else { "  n course" };
+        let main_keys = format!("{KEYS}{course}  q quit");
+        let (mut shown, mut keys) = (self.position(), format!("Esc back  {main_keys}"));
         self.height = dashboard::pane_height(size);
         let text = match self.pane {
             Pane::Main => {
-                keys = KEYS.into();
+                keys = main_keys;
                 self.main_text(size.columns)
             }
-            Pane::Text(ref text) => terminal::fitted(text, size.columns),
-            Pane::Book(ref markdown) => dashboard::prose(markdown, size.columns),
+            Pane::Text(ref text) | Pane::Task(ref text) => terminal::fitted(text, size.columns),
+            Pane::Book { ref passage, ref mut is_new } => {
+                let (text, start) = book_text(passage, size.columns, self.height);
+                if mem::take(is_new) {
+                    self.scroll = start;
+                }
+                text
+            }
             Pane::Job(command) => {
                 let purpose = if command == "search" { SEARCH_PURPOSE } else { "" };
                 let output = self.jobs.get_mut(command).map(Job::text).unwrap_or_default();
@@ -312,6 +356,15 @@ impl<'a> Session<'a> {
         Dashboard { catalog, saved, test: shown, results, progress, text: &text, scroll, keys: &keys }
             .draw(size)
     }
+}
+
+/// Lays out a passage, and returns the line at which it starts. Blank lines at the end let that line reach the top of a
+/// pane of this `height`.
+fn book_text(Passage { markdown, start }: &Passage, width: usize, height: usize) -> (String, usize) {
+    let [before, rest] = [&markdown[..*start], &markdown[*start..]].map(|part| dashboard::prose(part, width));
+    let before = if before.is_empty() { before } else { before + "\n\n" };
+    let padding = "\n".repeat((height + 1).saturating_sub(rest.lines().count()));
+    (format!("{before}{rest}{padding}"), before.lines().count())
 }
 
 /// The test that is `step` places after the current one, or as near to that as there is one.

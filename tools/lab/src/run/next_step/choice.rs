@@ -1,0 +1,188 @@
+//! Chooses the one test that the student should look at. Every screen, report and hint follows this choice.
+//!
+//! One mistake usually fails many tests, most of them for a rule that they are not about. The checkpoints of a task that
+//! is not written yet fail too, and say nothing about the student's code.
+
+use labgrading::{Catalog, Class, Evidence, Test};
+
+use super::is_failure;
+use crate::kit::hints;
+use crate::run::saved_grades::{SavedGrade, SavedGrades};
+
+/// How much a test's result says about what to do next, from most to least.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Relevance {
+    /// A checkpoint saw a violation of a rule that it teaches.
+    OwnViolation,
+    /// In a checkpoint, a thread panicked or was blocked. That can also cause timeouts.
+    FailedThread,
+    /// A test that needs the whole stage failed at a known line.
+    Line,
+    /// A checkpoint timed out on a rule that it teaches.
+    OwnTimeout,
+    /// A checkpoint failed for another rule.
+    OtherRule,
+    /// A test that needs the whole stage failed.
+    EndToEnd,
+    /// The test reached a `todo!`, or needs a task that the student has not started.
+    Unwritten,
+    NotRun,
+}
+
+/// The test to work on, in the first stage of `tests` that is incomplete. `None` if all of them have passed.
+pub(crate) fn choose<'a>(
+    catalog: &Catalog,
+    saved: &SavedGrades,
+    tests: impl IntoIterator<Item = &'a Test>,
+) -> Option<&'a Test> {
+    let mut open = tests.into_iter().filter(|test| saved.is_open(&test.id)).peekable();
+    let stage = open.peek()?.stage();
+    let started = last_started_task(catalog, saved, stage);
+    open.filter(|test| test.stage() == stage).min_by_key(|test| {
+        let grade = result(saved, test);
+        let relevance = grade.map_or(Relevance::NotRun, |grade| relevance(test, grade, started));
+        let evidence = grade.filter(|_| relevance != Relevance::Unwritten).and_then(|grade| grade.evidence);
+        let has_failed = grade.is_some_and(|grade| grade.class.is_some_and(is_failure));
+        (relevance, evidence, task_of(test), !has_failed)
+    })
+}
+
+/// True if the hints of `test` are about the rule that it violated when it got this grade.
+pub(crate) fn teaches(test: &Test, grade: &SavedGrade) -> bool {
+    match (&grade.rule, hints().ok().and_then(|hints| hints.rules_of(test))) {
+        _ if !test.is_checkpoint || is_general(grade) => false,
+        (Some(rule), Some(taught)) => taught.contains(rule),
+        // The checkpoint or the rule is a course's own, or an earlier release saved the grade.
+        _ => !grade.is_line && grade.class != Some(Class::Stuck),
+    }
+}
+
+/// True for a failure that any test can have, such as a panic.
+fn is_general(grade: &SavedGrade) -> bool {
+    grade.rule.as_ref().is_some_and(|rule| hints().is_ok_and(|hints| hints.general(rule).is_some()))
+}
+
+fn relevance(test: &Test, grade: &SavedGrade, started: u32) -> Relevance {
+    let is_timeout = grade.evidence == Some(Evidence::Silence);
+    match teaches(test, grade) {
+        _ if grade.class == Some(Class::NotStarted) || task_of(test) > started => Relevance::Unwritten,
+        true if !is_timeout => Relevance::OwnViolation,
+        _ if test.is_checkpoint && (grade.is_line || is_general(grade)) => Relevance::FailedThread,
+        _ if grade.is_line => Relevance::Line,
+        true => Relevance::OwnTimeout,
+        false if test.is_checkpoint => Relevance::OtherRule,
+        false => Relevance::EndToEnd,
+    }
+}
+
+/// The last task of a stage that the student has started, or must start now; `u32::MAX` if that is the stage's last.
+///
+/// A task's checkpoints cannot pass before it is started. A `todo!` in one task makes all later ones wait.
+fn last_started_task(catalog: &Catalog, saved: &SavedGrades, stage: &str) -> u32 {
+    let tasks = |is_meant: fn(Option<Class>) -> bool| {
+        let tests = catalog.tests_of(stage).filter(|test| test.is_checkpoint);
+        tests.filter(move |test| result(saved, test).is_some_and(|grade| is_meant(grade.class))).map(task_of)
+    };
+    let passed = tasks(|class| class.is_none()).max();
+    let failed = tasks(|class| class.is_some_and(is_failure)).min();
+    let started = passed.max(failed).unwrap_or(u32::MAX);
+    match tasks(|class| class == Some(Class::NotStarted)).min() {
+        Some(unwritten) => started.min(unwritten),
+        None if catalog.tests_of(stage).all(|test| test.task.is_none_or(|task| task <= started)) => u32::MAX,
+        None => started,
+    }
+}
+
+/// The grade of a test, if it has really run.
+fn result<'a>(saved: &'a SavedGrades, test: &Test) -> Option<&'a SavedGrade> {
+    saved.tests.get(&test.id).filter(|grade| !grade.is_skipped)
+}
+
+/// A test without a task comes after all tasks.
+fn task_of(test: &Test) -> u32 {
+    test.task.unwrap_or(u32::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use labgrading::Evidence::{Act, Line, Silence};
+
+    use super::*;
+    use crate::students::sample_catalog;
+
+    fn todo() -> SavedGrade {
+        SavedGrade { class: Some(Class::NotStarted), ..SavedGrade::violating("STAGE_WRITTEN", Line) }
+    }
+
+    /// The choice in 2B, if the tasks up to `written` pass except for `failures`, and all other tests time out.
+    fn chosen(written: u32, failures: &[(&str, SavedGrade)]) -> String {
+        let (catalog, mut saved) = (sample_catalog(), SavedGrades::default());
+        for test in catalog.tests_of("2b") {
+            let failure = failures.iter().find(|(name, _)| *name == test.function());
+            let otherwise = match task_of(test) <= written {
+                true => SavedGrade::default(),
+                false => SavedGrade::violating("AGREEMENT", Silence),
+            };
+            saved.tests.insert(test.id.clone(), failure.map_or(otherwise, |(_, grade)| grade.clone()));
+        }
+        choose(&catalog, &saved, catalog.tests_of("2b")).unwrap().function().into()
+    }
+
+    #[test]
+    fn a_checkpoint_that_failed_for_its_own_rule_comes_before_earlier_tasks() {
+        // The follower always truncates its log.
+        let failures = [
+            ("refused_votes_keep_timer", SavedGrade::violating("UP_TO_DATE_VOTE", Act)),
+            ("old_append_after_newer", SavedGrade::violating("ONLY_CONFLICTS_GO", Act)),
+        ];
+        assert_eq!(chosen(4, &failures), "old_append_after_newer");
+        assert_eq!(chosen(6, &failures), "old_append_after_newer");
+        assert_eq!(chosen(2, &failures), "refused_votes_keep_timer", "task 4 has not been started");
+    }
+
+    #[test]
+    fn a_panic_comes_before_timeouts_unless_its_task_has_not_been_started() {
+        let panic = || SavedGrade::violating("NO_PANIC", Line);
+        let timeout = || ("resends", SavedGrade::violating("SENT_UNTIL_STORED", Silence));
+        assert_eq!(chosen(6, &[timeout(), ("backs_up", panic())]), "backs_up");
+        assert_eq!(chosen(6, &[timeout(), ("basic_agree", panic())]), "basic_agree");
+        assert_eq!(chosen(5, &[timeout(), ("backs_up", panic()), ("basic_agree", panic())]), "resends");
+    }
+
+    #[test]
+    fn a_blocked_server_is_shown_in_the_task_that_is_written() {
+        let failures = [
+            ("start_appends", SavedGrade::violating("REQUEST_ANSWERED", Silence)),
+            ("resends", SavedGrade::violating("GET_STATE_RETURNS", Line)),
+        ];
+        assert_eq!(chosen(1, &failures), "start_appends");
+    }
+
+    #[test]
+    fn a_todo_comes_after_the_failures_of_earlier_tasks_and_before_those_of_later_ones() {
+        let later = ("vote_restriction", SavedGrade::violating("UP_TO_DATE_VOTE", Act));
+        assert_eq!(chosen(4, &[("applies_in_order", todo()), later]), "applies_in_order");
+        let earlier = ("silent_follower", SavedGrade::violating("LEADER_ELECTED", Silence));
+        assert_eq!(chosen(1, &[("applies_in_order", todo()), earlier]), "silent_follower");
+    }
+
+    #[test]
+    fn a_test_that_was_skipped_does_not_hide_the_one_that_hung() {
+        let skipped = SavedGrade { is_skipped: true, class: Some(Class::Stuck), ..SavedGrade::default() };
+        let hung = SavedGrade::violating("THREADS_GO_ON", Line);
+        assert_eq!(
+            chosen(1, &[("silent_follower", skipped), ("applies_in_order", hung)]),
+            "applies_in_order"
+        );
+    }
+
+    #[test]
+    fn the_grades_of_an_earlier_release_are_ranked_by_their_evidence() {
+        let old = |evidence: &str| {
+            let fields =
+                r#""source": "", "class": "safety", "summary": "", "cause": "", "is_line": false, "seed": 1"#;
+            serde_json::from_str::<SavedGrade>(&format!(r#"{{{fields}, "evidence": "{evidence}"}}"#)).unwrap()
+        };
+        assert_eq!(chosen(6, &[("start_appends", old("silence")), ("resends", old("act"))]), "resends");
+    }
+}

@@ -1,0 +1,259 @@
+//! Tests of the current stage, and of the text that describes the next step.
+
+use super::*;
+use crate::kit::todos::todos_in;
+use crate::students::SourceFile;
+use crate::students::sample_catalog;
+
+fn last(class: Option<Class>, summary: &str) -> SavedGrade {
+    SavedGrade {
+        source: "now".into(),
+        class,
+        summary: summary.into(),
+        cause: "labraft/src/raft.rs:80:9".into(),
+        seed: class.map(|_| 3),
+        passed: 20,
+        ..SavedGrade::default()
+    }
+}
+
+const TEXT: &str = "fn a() {\n    todo!(\"2A: one\")\n}\n// todo!(\"2B: no\")\nfn b() {\n    todo!(\n        \
+                    \"2B: two\"\n    )\n}\nfn c() { todo!(\"2B: three\") }\n";
+
+fn work<'a>(catalog: &'a Catalog, last: &'a SavedGrades, text: &str) -> Work<'a> {
+    let todos = todos_in(&SourceFile { path: "raft.rs".into(), text: text.into() });
+    Work {
+        catalog,
+        last,
+        todos,
+        sources: [("2".to_owned(), vec!["now".to_owned()])].into(),
+        given: BTreeSet::new(),
+        replaced: BTreeSet::new(),
+        completed: None,
+    }
+}
+
+#[test]
+fn the_place_is_found_again_after_lines_have_moved() {
+    let (catalog, grades) = (sample_catalog(), SavedGrades::default());
+    let test = catalog.test("2b::start_appends").unwrap();
+    let work = work(&catalog, &grades, TEXT);
+    assert_eq!(work.todos.iter().map(|todo| todo.line).collect::<Vec<_>>(), [2, 6, 10]);
+    let reached = last(Some(Class::NotStarted), "write this next, in raft.rs:1:1: 2B: three");
+    assert_eq!(work.todo_of(test, Some(&reached)).unwrap().line, 10);
+    assert_eq!(work.todo_of(test, None).unwrap().line, 6);
+}
+
+#[test]
+fn a_todo_that_names_no_stage_is_shown_where_a_test_reached_it() {
+    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
+    let reached = last(Some(Class::NotStarted), "write this next, in raft.rs:7:9: the loop");
+    grades.tests.insert("2a::vote_table".into(), SavedGrade { is_line: true, ..reached });
+    let text = work(&catalog, &grades, "todo!(\"the loop\")").describe("");
+    assert!(text.contains("\n      raft.rs:7:9: the loop\n      cargo lab test 2a\n"), "{text}");
+}
+
+#[test]
+fn nobody_is_sent_to_a_raft_that_is_replaced() {
+    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
+    for test in catalog.tests_of("2d") {
+        grades.tests.insert(test.id.clone(), last(None, ""));
+    }
+    grades.tests.insert("2a::re_election".into(), last(Some(Class::Liveness), "nothing came"));
+    let work = Work { replaced: ["2"].into(), ..work(&catalog, &grades, "") };
+    let text = work.describe(" --raft reference");
+    assert!(
+        text.starts_with("Next: 3a::") && text.ends_with("cargo lab test 3a --raft reference\n"),
+        "{text}"
+    );
+}
+
+#[test]
+fn the_earliest_task_comes_first() {
+    let catalog = sample_catalog();
+    let mut grades = SavedGrades::default();
+    for test in catalog.tests_of("2a") {
+        grades.tests.insert(test.id.clone(), last(None, ""));
+    }
+    let test = work(&catalog, &grades, TEXT).test().unwrap();
+    assert_eq!((test.stage(), test.task), ("2b", Some(1)));
+    for test in catalog.tests_of("2b") {
+        grades.tests.insert(test.id.clone(), last(None, ""));
+    }
+    grades.tests.insert("2b::resends".into(), last(Some(Class::Liveness), "nothing came"));
+    let text = work(&catalog, &grades, TEXT).describe("");
+    assert!(text.starts_with("Next: 2b::resends, task"), "{text}");
+    assert!(
+        !text.contains("2B: two"),
+        "a `todo!` that the test has not reached belongs to another task: {text}"
+    );
+    assert!(text.contains("\n      cargo lab replay 2b::resends --seed 3\n"), "{text}");
+    assert!(text.contains("\n      cargo lab hint 2b::resends\n"), "{text}");
+}
+
+#[test]
+fn the_first_stage_that_is_not_complete_comes_first_whatever_the_todos_say() {
+    let catalog = sample_catalog();
+    let mut grades = SavedGrades::default();
+    let old = SavedGrade { source: "before".into(), ..last(Some(Class::Liveness), "nothing came") };
+    for test in catalog.tests_of("2a") {
+        grades.tests.insert(test.id.clone(), last(None, ""));
+    }
+    grades.tests.insert("2a::re_election".into(), old);
+    let next = |grades: &SavedGrades| work(&catalog, grades, "todo!(\"2C: all\")").describe("");
+    assert!(next(&grades).starts_with("Next: 2a::re_election, "));
+    assert!(next(&grades).contains("It failed before your last edit.\n      cargo lab test 2a\n"));
+    grades.tests.insert("2b::resends".into(), last(Some(Class::Liveness), "nothing came"));
+    assert!(next(&grades).contains("Next: 2b::resends, "), "a new failure comes before an old one");
+}
+
+#[test]
+fn results_from_older_code_complete_nothing() {
+    let (mut catalog, mut grades) = (sample_catalog(), SavedGrades::default());
+    let old = SavedGrade { source: "before".into(), ..last(None, "") };
+    grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
+    grades.tests.insert("2a::re_election".into(), old.clone());
+    assert!(work(&catalog, &grades, "").describe("").starts_with("Next: 2b::"));
+    catalog.stages.iter_mut().for_each(|stage| stage.is_further = stage.id != "2a");
+    let text = work(&catalog, &grades, "").describe("");
+    assert!(!text.contains("complete") && text.ends_with("Next: cargo lab test 2a\n"), "{text}");
+    grades.tests.insert("2a::re_election".into(), last(None, ""));
+    // A test that is no longer in the catalogue can never be graded again.
+    grades.tests.insert("2a::removed".into(), old);
+    assert!(work(&catalog, &grades, "").describe("").starts_with("Every stage is complete."));
+}
+
+#[test]
+fn an_edit_affects_the_stages_that_were_graded_with_other_files() {
+    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
+    let old = |class| SavedGrade { source: "before".into(), ..last(class, "") };
+    for test in catalog.tests_of("2a") {
+        grades.tests.insert(test.id.clone(), old(None));
+    }
+    grades.tests.insert("2b::resends".into(), last(Some(Class::Liveness), "nothing came"));
+    grades.tests.insert("2c::reload".into(), old(Some(Class::NotStarted)));
+    let stages = || {
+        let mut stages: Vec<&str> =
+            work(&catalog, &grades, "").affected().iter().map(|test| test.stage()).collect();
+        stages.dedup();
+        stages
+    };
+    assert_eq!(stages(), ["2a", "2b"]);
+}
+
+#[test]
+fn an_optional_stage_that_was_begun_comes_before_the_rest_of_the_course() {
+    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
+    for test in catalog.tests.iter().filter(|test| test.lab() == "2" && test.stage() != "2e") {
+        grades.tests.insert(test.id.clone(), last(None, ""));
+    }
+    let next = |grades: &SavedGrades| work(&catalog, grades, "").stage().map(|stage| stage.id.clone());
+    assert_eq!(next(&grades).as_deref(), Some("3a"));
+    grades.tests.insert("2e::lets_go".into(), last(Some(Class::NotStarted), "write this next"));
+    assert_eq!(next(&grades).as_deref(), Some("2e"));
+}
+
+#[test]
+fn a_stage_that_another_one_needs_comes_first() {
+    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
+    for test in catalog.tests.iter().filter(|test| !["2e", "3c"].contains(&test.stage())) {
+        grades.tests.insert(test.id.clone(), last(None, ""));
+    }
+    let reached = "write this next, in labraft/src/raft.rs: 2E: `read_index`";
+    grades.tests.insert("3c::read_speed".into(), last(Some(Class::NotStarted), reached));
+    let next = |grades: &SavedGrades| work(&catalog, grades, "").stage().map(|stage| stage.id.clone());
+    assert_eq!(next(&grades).as_deref(), Some("2e"));
+    for test in catalog.tests_of("2e") {
+        grades.tests.insert(test.id.clone(), last(None, ""));
+    }
+    assert_eq!(next(&grades).as_deref(), Some("3c"));
+}
+
+#[test]
+fn a_raft_that_came_with_the_kit_counts_as_complete() {
+    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
+    let next = |grades: &SavedGrades| {
+        Work { given: ["2"].into(), ..work(&catalog, grades, "todo!(\"3A: all\")") }.describe("")
+    };
+    assert!(next(&grades).starts_with("Next: 3a::"));
+    grades.tests.insert("2b::resends".into(), last(Some(Class::Liveness), "nothing came"));
+    assert!(next(&grades).starts_with("Next: 2b::resends"));
+}
+
+#[test]
+fn the_stage_that_was_just_completed_is_named_with_its_score() {
+    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
+    for test in ["2a", "2b", "2c", "3a"].into_iter().flat_map(|stage| catalog.tests_of(stage)) {
+        grades.tests.insert(test.id.clone(), last(None, ""));
+    }
+    // The next stage has already run, and has failed.
+    grades
+        .tests
+        .insert(catalog.tests_of("2d").next().unwrap().id.clone(), last(Some(Class::Safety), "wrong"));
+    let text = |grades: &SavedGrades, completed| {
+        let mut work = Work { completed: catalog.stage(completed), ..work(&catalog, grades, "") };
+        work.sources.insert("3".into(), vec!["now".into()]);
+        work.describe("")
+    };
+    let points: u32 = catalog.tests_of("3a").map(|test| test.points).sum();
+    let announced = text(&grades, "3a");
+    assert!(
+        announced.starts_with(&format!("3A is complete, with {points} of {points} points.")),
+        "{announced}"
+    );
+    assert!(announced.contains("\nNext: 2d::") && !announced.contains("2C"), "{announced}");
+    assert!(text(&grades, "none").starts_with("Next: 2d::"));
+    // More seeds have found a failure since.
+    grades
+        .tests
+        .insert(catalog.tests_of("3a").next().unwrap().id.clone(), last(Some(Class::Safety), "wrong"));
+    assert!(text(&grades, "3a").starts_with("Next: 2d::"));
+}
+
+#[test]
+fn a_failure_beside_a_todo_is_stated_until_the_next_edit() {
+    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
+    let test = catalog.test("2a::vote_table").unwrap();
+    for (source, is_stated) in [("now", true), ("before", false)] {
+        let reached = last(Some(Class::NotStarted), "write this next, in raft.rs:2:5: 2A: one");
+        let notes = vec!["S0 did not reply".into()];
+        grades.tests.insert(test.id.clone(), SavedGrade { source: source.into(), notes, ..reached });
+        let work = work(&catalog, &grades, TEXT);
+        for text in [work.describe(""), work.guidance(test)] {
+            assert!(text.contains("2A: one") && text.contains("S0 did not reply") == is_stated, "{text}");
+        }
+    }
+}
+
+#[test]
+fn the_next_step_follows_the_report_and_names_no_hints_about_another_rule() {
+    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
+    for id in ["2a::vote_table", "2a::counts_votes"] {
+        let panic = SavedGrade { rule: Some("NO_PANIC".into()), ..last(Some(Class::Safety), "S0 panicked") };
+        grades.tests.insert(id.into(), panic);
+    }
+    let work = work(&catalog, &grades, "");
+    assert!(work.describe("").ends_with("2a::vote_table --seed 3\n      cargo lab hint\n"));
+    let text = work.describe_after(catalog.test("2a::counts_votes"), "");
+    assert!(text.starts_with("Next: 2a::counts_votes, ") && !text.contains("hint"), "{text}");
+    assert_eq!(work.describe_after(catalog.test("2b::resends"), ""), work.describe(""));
+}
+
+#[test]
+fn a_stage_with_several_files_begins_in_the_one_that_it_names() {
+    let (catalog, grades) = (sample_catalog(), SavedGrades::default());
+    let todo = |name| Todo { path: format!("labshard/src/{name}.rs"), line: 1, text: "4B: all".into() };
+    let work = Work { todos: vec![todo("controller"), todo("shards")], ..work(&catalog, &grades, "") };
+    assert_eq!(work.todo_of(catalog.tests_of("4b").next().unwrap(), None), Some(&todo("shards")));
+}
+
+#[test]
+fn optional_stages_are_not_begun_by_an_edit_nor_offered_if_they_are_given() {
+    let (mut catalog, mut grades) = (sample_catalog(), SavedGrades::default());
+    catalog.stages.iter_mut().for_each(|stage| stage.is_further = stage.id != "2a");
+    grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
+    let work = Work { given: ["2", "3"].into(), ..work(&catalog, &grades, "") };
+    assert!(work.affected().iter().all(|test| test.stage() == "2a"));
+    let text = work.describe("");
+    assert!(text.contains("test 4a starts") && text.matches("optional").count() == 1, "{text}");
+}

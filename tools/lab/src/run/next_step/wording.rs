@@ -1,0 +1,155 @@
+//! Describes the next step, for `cargo lab`, `cargo lab test` and `cargo lab watch`.
+
+use std::fmt::Write as _;
+
+use labgrading::{Class, Stage, Test};
+
+use super::{Work, is_failure, open_tests, teaches};
+use crate::kit::todos::Todo;
+use crate::run::saved_grades::SavedGrade;
+use crate::run::scenario::SEARCH_STAGES;
+
+/// The number of seeds needed to expose most rare failures.
+const MANY_SEEDS: u64 = 1000;
+
+impl Work<'_> {
+    /// Describes the next step. `suffix` is appended to commands, to select code that is not graded by default.
+    pub(crate) fn describe(&self, suffix: &str) -> String {
+        self.describe_after(None, suffix)
+    }
+
+    /// Like [`Work::describe`], below the report of the test `shown`. In the current stage, that test is the next step.
+    pub(crate) fn describe_after(&self, shown: Option<&Test>, suffix: &str) -> String {
+        let mut text = self.completion(suffix);
+        let (Some(stage), Some(chosen)) = (self.stage(), self.test()) else {
+            return text + &self.finished(suffix);
+        };
+        let test = shown.filter(|test| test.stage() == stage.id).unwrap_or(chosen);
+        let mut put = |line: &str| writeln!(text, "{line}").expect("writing to a String cannot fail");
+        let task = test.task.map(|task| format!("task {task} of ")).unwrap_or_default();
+        put(&format!("Next: {}, {task}{}", test.id, stage.chapter));
+        let remembered = self.last.tests.get(&test.id);
+        match (remembered, self.todo_of(test, remembered)) {
+            (Some(last @ SavedGrade { class: Some(class), seed: Some(seed), cause, .. }), _)
+                if *class != Class::NotStarted =>
+            {
+                if !self.is_fresh(stage.lab(), last) {
+                    put("      It failed before your last edit.");
+                    put(&format!("      cargo lab test {}{suffix}", stage.id));
+                    return text;
+                }
+                if last.is_line {
+                    put(&format!("      {cause}"));
+                }
+                put(&format!("      cargo lab replay {} --seed {seed}{suffix}", test.id));
+                // Naming a test selects its own hints, which may be about a rule that held.
+                if teaches(test, last) {
+                    put(&format!("      cargo lab hint {}", test.id));
+                } else if test.id == chosen.id {
+                    put("      cargo lab hint");
+                }
+            }
+            (_, Some(todo)) => {
+                put(&format!("      {todo}"));
+                self.notes(test).iter().for_each(|note| put(&format!("      {note}")));
+                put(&format!("      cargo lab test {}{suffix}", stage.id));
+            }
+            (remembered, None) => {
+                // A `todo!` that the student added does not name a stage.
+                let reached = remembered.filter(|last| last.is_line && self.is_fresh(stage.lab(), last));
+                if let Some(todo) = reached.and_then(SavedGrade::unwritten) {
+                    put(&format!("      {}: {}", todo.place, todo.task));
+                }
+                self.notes(test).iter().for_each(|note| put(&format!("      {note}")));
+                put(&format!("      cargo lab test {}{suffix}", stage.id));
+            }
+        }
+        text
+    }
+
+    /// What `watch` says about a test that has no report.
+    pub(crate) fn guidance(&self, test: &Test) -> String {
+        let last = self.last.tests.get(&test.id);
+        let reached = last
+            .and_then(SavedGrade::unwritten)
+            .filter(|_| last.is_some_and(|last| self.is_fresh(test.lab(), last)));
+        let todo = self.todo_of(test, last).map(|todo| (format!("{}:{}", todo.path, todo.line), &*todo.text));
+        let state = match reached.map(|todo| (todo.place.to_owned(), todo.task)).or(todo) {
+            _ if last.is_some_and(|last| last.class.is_some_and(is_failure)) => {
+                "It failed when it was last graded.".into()
+            }
+            Some((place, task)) => format!("Replace the `todo!` at {place}\n      {task}"),
+            None => "Save a file to run it.".into(),
+        };
+        let notes = self.notes(test).join("\n");
+        let gap = if notes.is_empty() { "" } else { "\n\n" };
+        format!(
+            "Next: {}\n      {}\n\n{state}{gap}{notes}\n\nPress b to read this part of the book.",
+            test.id, test.title
+        )
+    }
+
+    /// What else the run that reached a `todo!` has shown, unless the files have changed since.
+    fn notes(&self, test: &Test) -> &[String] {
+        let last = self.last.tests.get(&test.id).filter(|last| self.is_fresh(test.lab(), last));
+        last.map_or(&[], |last| &last.notes)
+    }
+
+    /// Describes the next step when no tests remain. The work is complete only if the current files have passed.
+    fn finished(&self, suffix: &str) -> String {
+        let stages = || self.catalog.stages.iter().filter(|stage| !self.is_given(stage));
+        let old: Vec<&str> = stages().filter(|stage| self.is_old(stage)).map(|stage| &*stage.id).collect();
+        if !old.is_empty() {
+            return format!(
+                "Every stage has passed, but some only before your last edit.\n\
+                 Next: cargo lab test {}{suffix}\n",
+                old.join(" ")
+            );
+        }
+        let optional = stages().find(|stage| !self.last.counts(stage)).map(|Stage { id, title, .. }| {
+            format!("      cargo lab test {id}{suffix} starts an optional stage: {title}\n")
+        });
+        format!(
+            "Every stage is complete.\n\
+             Next: cargo lab test --seeds 1000{suffix} looks for rare failures\n      \
+             cargo lab submit packs your work for submission\n{}",
+            optional.unwrap_or_default()
+        )
+    }
+
+    /// Announces the stage that has just been completed, with its score and follow-up steps. Empty if there is none.
+    pub(crate) fn completion(&self, suffix: &str) -> String {
+        let is_complete = |stage: &&Stage| {
+            open_tests(self.catalog, self.last, stage).next().is_none()
+                && !self.is_old(stage)
+                && !self.is_given(stage)
+        };
+        let Some(stage) = self.completed.filter(is_complete) else { return String::new() };
+        let (id, upper) = (&stage.id, stage.id.to_uppercase());
+        let judged = self.catalog.tests_of(id).filter(|test| self.last.is_judged(&test.id));
+        let points: u32 = judged.map(|test| test.points).sum();
+        let mut text = format!(
+            "{upper} is complete, with {points} of {points} points. Commit it:\n      \
+             git add . && git commit -m \"{upper}\"\n"
+        );
+        if SEARCH_STAGES.contains(&id.as_str()) && stage.lab() == "2" {
+            text.push_str(&format!("Watch your cluster in a browser:\n      cargo lab play{suffix}\n"));
+        }
+        if self.last.of_stage(id).any(|last| last.passed < MANY_SEEDS) {
+            text.push_str(&format!(
+                "Look for rare failures:\n      cargo lab test {id} --seeds {MANY_SEEDS}{suffix}\n"
+            ));
+        }
+        text
+    }
+
+    /// The `todo!` that blocks a test: the one it reached, or else the first of its stage, preferably in the stage's
+    /// main file.
+    pub(super) fn todo_of(&self, test: &Test, remembered: Option<&SavedGrade>) -> Option<&Todo> {
+        let stage = self.catalog.stage(test.stage())?;
+        let todos = self.todos.iter().filter(|todo| todo.is_of(stage));
+        let unwritten = remembered.and_then(SavedGrade::unwritten);
+        let reached = |todo: &&Todo| unwritten.is_some_and(|unwritten| unwritten.task == todo.text);
+        todos.clone().find(reached).or_else(|| todos.min_by_key(|todo| todo.path != stage.file))
+    }
+}
