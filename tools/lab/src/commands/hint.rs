@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use labgrading::{Catalog, HintLevels, Hints, Test};
+use labgrading::{Catalog, Evidence, HintLevels, Hints, Test};
 
 use crate::error::Error;
 use crate::kit::{Code, Kit, hints};
@@ -166,6 +166,14 @@ fn select(
         let subject = format!("a {}", name.replace('_', " "));
         return (Some(Topic { subject, levels: levels.clone(), is_task: false }), String::new());
     }
+    // A task without a `todo!` of its own starts with a timeout on whatever its checkpoints need first.
+    let is_started =
+        catalog.tests_of(test.stage()).any(|other| other.task >= test.task && last.has_passed(&other.id));
+    if let Some(task) =
+        of_task(hints, test).filter(|_| failure.evidence == Some(Evidence::Silence) && !is_started)
+    {
+        return (Some(task), String::new());
+    }
     let Some(teacher) = teacher(catalog, hints, last, test, rule) else { return (None, String::new()) };
     let remark = match last.has_passed(&teacher.id) {
         true => format!(
@@ -257,8 +265,16 @@ mod tests {
         assert_eq!(of("2b::fault_storm", "ONE_VOTE", Act).unwrap(), "2a::vote_table");
         assert_eq!(of(timer, "NO_PANIC", Line).unwrap(), "a panic");
         assert_eq!(of(timer, "CLUSTER_GOES_ON", Line).unwrap(), "a blocked thread");
-        assert_eq!(of(timer, "AGREEMENT", Silence), None, "no checkpoint teaches it");
+        assert_eq!(of("2b::backup", "AGREEMENT", Silence), None, "no checkpoint teaches it");
         assert_eq!(of(timer, "STORED_IS_KEPT", Act), None, "only a later stage teaches it");
+    }
+
+    #[test]
+    fn a_timeout_on_another_rule_gets_the_hints_of_a_task_that_has_not_been_started() {
+        let timeout = ("2b::commit_travels", SavedGrade::violating("SENT_UNTIL_STORED", Silence));
+        assert_eq!(subject(timeout.0, timeout.1.clone()).unwrap(), "task 5 of 2B");
+        let started = [timeout, ("2b::resends", SavedGrade::default())];
+        assert_eq!(selected("2b", &started).0.unwrap(), "2b::sends_entries");
     }
 
     #[test]
