@@ -79,7 +79,7 @@ impl Work<'_> {
                 "It failed when it was last graded.".into()
             }
             Some((place, task)) => format!("Replace the `todo!` at {place}\n      {task}"),
-            None => "Save a file to run it.".into(),
+            None => "It has not run on your current code yet.".into(),
         };
         let notes = self.notes(test).join("\n");
         let gap = if notes.is_empty() { "" } else { "\n\n" };
