@@ -192,7 +192,13 @@ fn every_test_is_told_of_in_its_chapter_and_no_other_is_named() {
         for word in text.split(|letter| !is_part_of_id(letter)) {
             let stage = word.split_once("::").map(|(stage, _)| stage);
             if stage.is_some_and(|stage| catalog.stage(stage).is_some()) {
-                assert!(catalog.test(word).is_some(), "{name} names {word}, which does not exist");
+                // `cargo lab hint` also takes the name of a task.
+                let mut tasks = catalog
+                    .tests
+                    .iter()
+                    .filter_map(|test| Some(format!("{}::task_{}", test.stage(), test.task?)));
+                let exists = catalog.test(word).is_some() || tasks.any(|task| task == word);
+                assert!(exists, "{name} names {word}, which does not exist");
             }
         }
     }

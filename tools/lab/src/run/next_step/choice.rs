@@ -5,7 +5,6 @@
 
 use labgrading::{Catalog, Class, Evidence, Test};
 
-use super::is_failure;
 use crate::kit::hints;
 use crate::run::saved_grades::{SavedGrade, SavedGrades};
 
@@ -55,6 +54,11 @@ pub(crate) fn teaches(test: &Test, grade: &SavedGrade) -> bool {
         // The checkpoint or the rule is a course's own, or an earlier release saved the grade.
         _ => !grade.is_line && grade.class != Some(Class::Stuck),
     }
+}
+
+/// True if the class indicates a bug in the servers.
+pub(crate) fn is_failure(class: Class) -> bool {
+    !matches!(class, Class::NotStarted | Class::NotJudged)
 }
 
 /// True for a failure that any test can have, such as a panic.

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use labgrading::{Catalog, Class, Lab, Stage, Test};
 
-pub(crate) use self::choice::{choose, teaches};
+pub(crate) use self::choice::{choose, is_failure, teaches};
 use crate::error::Error;
 use crate::kit::todos::{self, Todo, was_shipped_complete};
 use crate::kit::{Code, Kit};
@@ -153,11 +153,6 @@ impl<'a> Work<'a> {
     pub(crate) fn test_among(&self, tests: impl IntoIterator<Item = &'a Test>) -> Option<&'a Test> {
         choose(self.catalog, self.last, tests)
     }
-}
-
-/// True if the class indicates a bug in the servers.
-pub(crate) fn is_failure(class: Class) -> bool {
-    !matches!(class, Class::NotStarted | Class::NotJudged)
 }
 
 /// The tests of a stage that apply to the servers and have not passed.
