@@ -1,0 +1,227 @@
+//! The model solution of the server in stages 3A and 3B. `cargo lab answer` shows it task by task.
+//!
+//! The `//@` lines say which task writes what; `tools/lab/src/kit/answers/model.rs` defines them.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use labrpc::channel::Receiver;
+use labrpc::codec::{decode, encode};
+use labrpc::sync::{Arc, Condvar, Mutex};
+use labrpc::thread;
+use labrpc::time::Instant;
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    ApplyMsg, Bytes, ClientId, Command, EntryId, GetArgs, GetReply, Index, KvService, NotLeader, Persister,
+    PutAppendArgs, PutAppendReply, Raft, RaftServer, Term, Write, WrongLeader,
+};
+
+//@ 3a.4 adds
+/// How long a handler waits for its entry before it sends the client to another server.
+const WAIT_LIMIT: Duration = Duration::from_millis(500);
+
+//@ 3a.4 adds
+/// How often a waiting handler asks whether this server is still the leader.
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
+
+/// One server of the service.
+pub struct KvServer {
+    /// The underlying Raft server.
+    raft: Arc<Raft>,
+    /// Provides the last snapshot and the size of the log. From 3B on.
+    persister: Persister,
+    /// The log size, in bytes, at which to take a snapshot; `None` disables snapshots. From 3B on.
+    limit: Option<usize>,
+    /// All mutable state. Reports show its changes, because the mutex is watched.
+    state: Mutex<State>,
+    //@ 3a.3 adds
+    /// Wakes the handlers when `last_applied` advances.
+    progress: Condvar,
+}
+
+/// The state machine. It is identical on all servers that have applied the same log prefix.
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct State {
+    /// The store.
+    data: BTreeMap<String, String>,
+    /// The highest index that has been applied.
+    last_applied: Index,
+    //@ 3a.4 adds
+    /// The sequence number of each client's last applied operation. A client runs one at a time.
+    sessions: BTreeMap<ClientId, u64>,
+}
+
+/// An operation, which is encoded as a command in the log.
+#[derive(Debug, Serialize, Deserialize)]
+struct Operation {
+    client: ClientId,
+    number: u64,
+    key: String,
+    /// `None` for a get.
+    write: Option<Write>,
+}
+
+#[labrpc::traced]
+impl KvService for KvServer {
+    //@ 3a.2 adds
+    fn make(
+        raft: Arc<Raft>,
+        applied: Receiver<ApplyMsg>,
+        persister: Persister,
+        limit: Option<usize>,
+    ) -> Arc<KvServer> {
+        //@ 3b.2 removes: let state = Mutex::watched(State::default());
+        //@ 3b.2 adds
+        // Restore before the thread starts: Raft may deliver the next entry at once.
+        let state = Mutex::watched(State::restore(&persister.snapshot()));
+        //@ 3a.3 replaces: let server = Arc::new(KvServer { raft, persister, limit, state });
+        let server = Arc::new(KvServer { raft, persister, limit, state, progress: Condvar::new() });
+        let applier = server.clone();
+        thread::spawn(move || applier.apply_all(applied));
+        server
+    }
+
+    //@ 3a.2 adds
+    fn get(&self, args: GetArgs) -> GetReply {
+        let GetArgs { key, client, number } = args;
+        // A leader's store may be stale, so a get goes through the log too.
+        let operation = Operation { client, number, key, write: None };
+        self.submit(&operation)?;
+        //@ 3a.3 removes: todo!("3A: reply with the value")
+        //@ 3a.3 adds
+        // Later writes may have been applied too. That is fine, since the client is still waiting.
+        Ok(self.state.lock().data.get(&operation.key).cloned().unwrap_or_default())
+    }
+
+    //@ 3a.2 adds
+    fn put_append(&self, args: PutAppendArgs) -> PutAppendReply {
+        let PutAppendArgs { key, write, client, number } = args;
+        self.submit(&Operation { client, number, key, write: Some(write) })
+    }
+}
+
+#[labrpc::traced]
+impl KvServer {
+    //@ 3a.2 adds
+    /// Submits an operation to Raft. `Ok` means that it has been applied.
+    fn submit(&self, operation: &Operation) -> Result<(), WrongLeader> {
+        // The lock is not held here: Raft may be waiting for the service at this moment.
+        let entry = self.raft.start(Command(encode(operation).into())).map_err(|NotLeader| WrongLeader)?;
+        //@ 3a.3 removes: todo!("3A: wait until the entry has been applied")
+        //@ 3a.3 adds
+        //@ 3a.4 removes: let mut state = self.state.lock();
+        //@ 3a.3 adds
+        //@ 3a.4 removes: // Check before the first wait: the entry may have been applied already.
+        //@ 3a.4 removes: while state.last_applied < entry.index {
+        //@ 3a.4 removes:     self.progress.wait(&mut state);
+        //@ 3a.4 removes: }
+        //@ 3a.3 adds
+        //@ 3a.4 removes: Ok(())
+        //@ 3a.4 adds
+        let since = Instant::now();
+        //@ 3a.4 adds
+        // `may_wait_for` calls Raft too, so it also runs without the lock.
+        while self.may_wait_for(entry, since) {
+            let mut state = self.state.lock();
+            if state.last_applied >= entry.index {
+                break;
+            }
+            // Nothing wakes a handler on an isolated leader, so the wait needs a timeout.
+            self.progress.wait_for(&mut state, CHECK_INTERVAL);
+        }
+        //@ 3a.4 adds
+        // Another leader's entry may have taken the index, so only the session has the outcome.
+        let is_applied = self.state.lock().sessions.get(&operation.client) == Some(&operation.number);
+        //@ 3a.4 adds
+        if is_applied { Ok(()) } else { Err(WrongLeader) }
+    }
+
+    //@ 3a.3 adds
+    /// Applies committed commands. Runs on its own thread for the lifetime of the server.
+    fn apply_all(self: Arc<Self>, applied: Receiver<ApplyMsg>) {
+        for message in applied.iter() {
+            match message {
+                ApplyMsg::Command { index, command } => {
+                    let operation = decode(&command.0).expect("a handler encoded this command");
+                    self.state.lock().apply(index, operation);
+                }
+                //@ 3b.3 replaces: ApplyMsg::Snapshot { .. } => {}
+                ApplyMsg::Snapshot { snapshot, .. } => self.state.lock().install(&snapshot),
+            }
+            // Handlers check the state for themselves, so this thread never waits for one.
+            self.progress.notify_all();
+            //@ 3b.1 adds
+            // This thread sees every entry, even on a follower, and nothing can overtake it.
+            self.make_snapshot_if_due();
+        }
+    }
+
+    //@ 3a.4 adds
+    /// True while a handler should keep waiting for `entry`, which it submitted to Raft at `since`.
+    fn may_wait_for(&self, entry: EntryId, since: Instant) -> bool {
+        let (term, is_leader): (Term, bool) = self.raft.get_state();
+        // An isolated leader never learns that it was deposed, so there is also a time limit.
+        is_leader && term == entry.term && since.elapsed() < WAIT_LIMIT
+    }
+
+    //@ 3b.1 adds
+    /// Takes a snapshot if the log has grown too large.
+    fn make_snapshot_if_due(&self) {
+        if self.limit.is_some_and(|limit| self.persister.log_bytes() >= limit) {
+            let state = self.state.lock();
+            // Encode the sessions too, or a restored server would execute a retry again.
+            let (index, snapshot) = (state.last_applied, encode(&*state));
+            // The disk write is slow, and the handlers need the lock.
+            drop(state);
+            self.raft.snapshot(index, snapshot.into());
+        }
+    }
+}
+
+#[labrpc::traced]
+impl State {
+    //@ 3a.3 adds
+    /// Applies the entry at `index`. The effect depends only on the state and the operation.
+    fn apply(&mut self, index: Index, operation: Operation) {
+        self.last_applied = index;
+        //@ 3a.5 adds
+        // A retry can be in the log twice. Checking here makes all servers skip the same entries.
+        if self.is_repeated(&operation) {
+            return;
+        }
+        //@ 3a.4 adds
+        self.sessions.insert(operation.client, operation.number);
+        match operation.write {
+            Some(Write::Put(value)) => *self.data.entry(operation.key).or_default() = value,
+            Some(Write::Append(value)) => self.data.entry(operation.key).or_default().push_str(&value),
+            // The handler of a get reads the value itself.
+            None => {}
+        }
+    }
+
+    //@ 3a.5 adds
+    /// True if the operation is a duplicate, which must not be applied again.
+    fn is_repeated(&self, operation: &Operation) -> bool {
+        // A lower number is a delayed copy of an operation that the client has finished.
+        self.sessions.get(&operation.client).is_some_and(|&last| operation.number <= last)
+    }
+
+    //@ 3b.2 adds
+    /// Restores the state from a saved snapshot.
+    fn restore(snapshot: &[u8]) -> State {
+        // A new server has no snapshot yet.
+        if snapshot.is_empty() {
+            return State::default();
+        }
+        decode(snapshot).expect("a server encoded this snapshot")
+    }
+
+    //@ 3b.3 adds
+    /// Installs a snapshot from another server.
+    fn install(&mut self, snapshot: &[u8]) {
+        // The snapshot is ahead of this server, so none of the old state is worth keeping.
+        // Waiting handlers find their outcomes in the new sessions.
+        *self = State::restore(snapshot);
+    }
+}
