@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
+use super::answer::{self, AnswerArguments};
 use super::cluster::{self, ClusterArguments};
 use super::draw::DrawArguments;
 use super::groups::with_grouped_help;
@@ -94,6 +95,9 @@ fn staff_only(error: &clap::Error) -> Option<Error> {
 // program's description. Each command also needs a group in `groups.rs`.
 #[derive(Debug, Subcommand)]
 pub(super) enum AddedCommand {
+    /// Show a task's answer, or compare a stage with your code.
+    #[command(long_about = answer::HELP)]
+    Answer(AnswerArguments),
     /// Debug a test, a trace or a scenario in a browser.
     #[command(long_about = play::HELP)]
     Play(PlayArguments),

@@ -9,7 +9,7 @@ pub type CommandGroup = (&'static str, &'static [&'static str]);
 
 const GROUPS: [CommandGroup; 5] = [
     ("Start here", &["watch", "book", "test", "hint", "play", "submit"]),
-    ("Debug your code", &["replay", "trace", "view", "draw", "search"]),
+    ("Debug your code", &["replay", "trace", "view", "draw", "search", "answer"]),
     ("Run a real cluster", &["cluster", "torture"]),
     ("Explore", &["quiz", "experiment", "check-history"]),
     ("Manage your kit", &["update", "doctor"]),

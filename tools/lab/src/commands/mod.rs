@@ -1,5 +1,6 @@
 //! The commands of `cargo lab`, one module each. `args.rs` parses the command line, and [`dispatch`] runs it.
 
+mod answer;
 mod args;
 mod book;
 mod cargo_test;
@@ -116,6 +117,7 @@ pub fn dispatch(catalog: &Catalog, matches: &ArgMatches) -> Result<u8, Error> {
         return run(catalog, &parsed(matches));
     }
     match parsed(matches) {
+        AddedCommand::Answer(arguments) => answer::run(catalog, &Kit::find()?, &arguments).map(|()| PASSED),
         AddedCommand::Play(arguments) => play(&Kit::find()?, &arguments, None),
         AddedCommand::Quiz(arguments) => quiz::run(&Kit::find()?, &arguments),
         AddedCommand::Search(arguments) => search(&Kit::find()?, &arguments, None),

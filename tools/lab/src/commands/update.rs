@@ -5,9 +5,12 @@ use std::path::Path;
 
 use crate::error::Error;
 use crate::kit::Kit;
+use crate::kit::answers::{self, ARCHIVE};
+use crate::kit::identity::{Course, Identity};
 use crate::kit::pristine::{self, ORIGINAL};
-use crate::os::archive::{GZIP, SIZE_MAX, gunzip, read_file, untar};
+use crate::os::archive::{Files, GZIP, SIZE_MAX, gunzip, read_file, tar, untar};
 use crate::os::zip;
+use crate::terminal::put;
 
 /// Replaces the kit's files with those of the newer kit in the folder or archive `from`.
 pub(super) fn run(kit: &Kit, from: &Path, force: bool) -> Result<(), Error> {
@@ -19,7 +22,31 @@ pub(super) fn run(kit: &Kit, from: &Path, force: bool) -> Result<(), Error> {
             found.map_err(|error| Error::Usage(format!("cannot read {}: {error}", from.display())))?;
         found.ok_or_else(|| pristine::no_kit(from))?
     };
-    pristine::update(kit, &pristine::unpacked(&copy, from)?, &copy, force)
+    let mut new = pristine::unpacked(&copy, from)?;
+    match keep_choice_of_answers(kit, &mut new)? {
+        Some(note) => pristine::update(kit, &new, &tar(&new), force).map(|()| put(note)),
+        None => pristine::update(kit, &new, &copy, force),
+    }
+}
+
+/// Makes `new` have answers if and only if `kit` has them, except that a course's kit never does. Returns a note if
+/// that changes `new`.
+fn keep_choice_of_answers(kit: &Kit, new: &mut Files) -> Result<Option<&'static str>, Error> {
+    if !answers::are_in(kit) {
+        return Ok(new
+            .remove(ARCHIVE)
+            .map(|_| "left out the new kit's answers, because this kit has none\n"));
+    }
+    let is_courses = Identity::of(new).is_some_and(|identity| matches!(identity.course, Course::Named(_)));
+    if is_courses || new.contains_key(ARCHIVE) {
+        return Ok(None);
+    }
+    let file = kit.root().join(ARCHIVE);
+    new.insert(
+        ARCHIVE.into(),
+        read_file(&file, SIZE_MAX).map_err(|error| Error::file("read", &file, &error))?,
+    );
+    Ok(Some("kept this kit's answers, which may be out of date: the new kit has none\n"))
 }
 
 /// The pristine copy in an archive of a kit. The kit may be inside a folder there.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use crate::kit::checksums;
+use crate::kit::{answers, checksums};
 use crate::os::archive::Files;
 use crate::students::{is_of_module, is_students, modules};
 
@@ -38,7 +38,9 @@ impl<'a> Plan<'a> {
                 continue;
             }
             let is_changed = content.as_ref() != old.get(path);
-            if is_changed && (is_students(path) || !checksums::is_listed(path)) {
+            // Nobody edits the answers, but a learner may have copied them in, or deleted them.
+            let is_editable = is_students(path) || !(checksums::is_listed(path) || path == answers::ARCHIVE);
+            if is_changed && is_editable {
                 plan.kept.push(path);
             } else if !frozen.iter().any(|module| is_of_module(path, module)) {
                 let list = if new.contains_key(path) { &mut plan.written } else { &mut plan.removed };

@@ -9,9 +9,11 @@
 //! `rules.rs` lists the rules and their advice. Forbidden constructs are matched token by token, even in tests and
 //! macros, so a keyword cannot be hidden. A macro can still assemble a path from pieces, but the servers' behaviour
 //! then gives it away. Warnings and notes assume honest code: they resolve imports (`names.rs`) and skip tests.
-//! `file_names.rs` checks that the grader will find each module's file.
+//! `file_names.rs` checks that the grader will find each module's file. `items.rs` splits a file into functions,
+//! for comparisons with answers.
 
 mod file_names;
+mod items;
 mod names;
 mod references;
 mod refused;
@@ -21,6 +23,8 @@ mod tokens;
 use std::fmt::{self, Display, Write as _};
 
 pub(crate) use self::file_names::{MisnamedFiles, misnamed_files};
+#[doc(hidden)]
+pub use self::items::{Item, items};
 use self::names::Names;
 pub(crate) use self::references::references;
 use self::rules::{FILE_NAME, HASH_ORDER, OnFinding, RULES, Reason, Verdict, verdict_on};

@@ -1,0 +1,130 @@
+//! `cargo lab answer`: shows the answer to a task, or compares a stage with the model solution. It writes nothing.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use clap::Args;
+use labgrading::Catalog;
+
+use crate::error::Error;
+use crate::kit::answers::{ARCHIVE, Answer, Answers, Task};
+use crate::kit::identity::{Course, IDENTITY, Identity};
+use crate::kit::{Code, Kit};
+use crate::lint::items;
+use crate::run::next_step::Work;
+use crate::run::saved_grades;
+use crate::show;
+use crate::terminal::{self, put};
+
+/// The text of `cargo lab answer --help`.
+pub(super) const HELP: &str = "\
+Show a task's answer, or compare a stage with your code.
+
+The answers form one model solution of stages 2A to 3B, for self-study. A kit has them only if it was created with \
+--with-answers. This command never changes your files.
+
+Without arguments, it shows the answer to the task that you are working on: whole functions, with nothing from later \
+tasks. `cargo lab answer 2b 3` shows the answer to task 3 of 2B. `cargo lab answer 2b` compares your code with the model \
+solution at the end of 2B, function by function, so it reveals all of that stage's answers.";
+
+#[derive(Args, Debug)]
+pub(super) struct AnswerArguments {
+    /// The stage, such as 2b.
+    #[arg(value_name = "STAGE")]
+    stage: Option<String>,
+    /// The number of a task in that stage. Without it, the whole stage is compared with your code.
+    #[arg(value_name = "TASK")]
+    task: Option<u32>,
+}
+
+pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> Result<(), Error> {
+    let answers = Answers::read(kit)?.ok_or_else(|| no_answers(kit))?;
+    let (stage, number) = match &arguments.stage {
+        Some(stage) => (stage.to_lowercase(), arguments.task),
+        None => current_task(catalog, kit, &answers).map(|task| (task.stage, Some(task.number)))?,
+    };
+    let tasks = tasks_of(&answers, &stage)?;
+    let (first, last) = (tasks[0], tasks[tasks.len() - 1]);
+    let texts = match number {
+        Some(number) => {
+            let task = tasks.iter().find(|task| task.number == number).ok_or_else(|| {
+                let (stage, first, last) = (stage.to_uppercase(), first.number, last.number);
+                Error::Usage(format!("{stage} has no task {number}; its tasks are {first} to {last}"))
+            })?;
+            Vec::from_iter(answers.of(task, task)?.iter().map(|answer| show::answers::task(task, answer)))
+        }
+        None => {
+            let compared = answers.of(first, last)?.into_iter().map(|answer| compare(kit, &stage, &answer));
+            compared.collect::<Result<_, Error>>()?
+        }
+    };
+    put(texts.join("\n"));
+    Ok(())
+}
+
+/// The tasks of a stage, of which there is at least one.
+fn tasks_of<'a>(answers: &'a Answers, stage: &str) -> Result<Vec<&'a Task>, Error> {
+    let tasks = Vec::from_iter(answers.tasks().into_iter().filter(|task| task.stage == stage));
+    if tasks.is_empty() {
+        let stages = BTreeSet::from_iter(answers.tasks().into_iter().map(|task| task.stage.as_str()));
+        return Err(Error::Usage(format!(
+            "there are no answers for '{stage}'\nThe stages with answers are {}.\n\
+             To name a task, add its number: cargo lab answer 2b 3",
+            Vec::from_iter(stages).join(", ")
+        )));
+    }
+    Ok(tasks)
+}
+
+/// The task of the test that the student should work on next.
+fn current_task(catalog: &Catalog, kit: &Kit, answers: &Answers) -> Result<Task, Error> {
+    let last = saved_grades::read(kit)?;
+    let Some(test) = Work::read(catalog, kit, &last, &[Code::STUDENT])?.test() else {
+        return Err(Error::Usage(
+            "no task is left\nTo compare a stage with the model solution, name it: cargo lab answer 2b"
+                .into(),
+        ));
+    };
+    let stage = test.stage();
+    tasks_of(answers, stage)?;
+    let number = test.task.ok_or_else(|| {
+        Error::Usage(format!(
+            "your next step is {}, which belongs to no single task\n\
+             To compare the whole stage with the model solution: cargo lab answer {stage}",
+            test.id
+        ))
+    })?;
+    Ok(Task { stage: stage.into(), number })
+}
+
+/// Compares an answer with the student's file, which may have grown into a folder.
+fn compare(kit: &Kit, stage: &str, answer: &Answer<'_>) -> Result<String, Error> {
+    let files = kit.files_of(&[answer.path.trim_end_matches(".rs")].into())?;
+    let mut students = Vec::new();
+    for file in &files {
+        let found = items(&file.text).map_err(|line| {
+            Error::Usage(format!(
+                "cannot compare {}:{line}\nIt has an unmatched bracket or quote. `cargo lab test {stage}` shows the error.",
+                file.path
+            ))
+        })?;
+        students.extend(found.into_iter().map(|item| (file.path.as_str(), item)));
+    }
+    Ok(show::answers::comparison(stage, answer, &students, terminal::width()))
+}
+
+/// The error for a kit without answers. It says how to get them, except to the students of a course.
+fn no_answers(kit: &Kit) -> Error {
+    let identity = fs::read(kit.root().join(IDENTITY)).ok().and_then(|content| Identity::parse(&content));
+    Error::Usage(match identity.map(|identity| identity.course) {
+        Some(Course::Named(_)) => "your course's kit has no answers\nFor help, run `cargo lab hint`.".into(),
+        Some(Course::Standard) => {
+            "this kit has no answers\nTo add them, run `raftlab init --with-answers` in the kit's folder."
+                .into()
+        }
+        Some(Course::Unnamed) | None => format!(
+            "this kit has no answers\nIf you are studying on your own, run this in a clone of raftlab's repository:\n  \
+             cargo lab release ../new-kit --with-answers\nThen copy {ARCHIVE} from that kit into yours."
+        ),
+    })
+}
