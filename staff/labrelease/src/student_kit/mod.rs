@@ -71,6 +71,9 @@ pub const CATALOG: &str = "tests/catalog.toml";
 /// The folder in the staff kit that contains text used only in student kits.
 const TEXTS: &str = "staff/labrelease/src/student_kit/texts";
 
+/// The folder in the staff kit that contains the model solution. Its files have the paths of the students' files.
+pub const ANSWERS: &str = "staff/answers";
+
 /// The README's placeholder for the first steps.
 const START: &str = "{{start}}";
 
@@ -117,6 +120,19 @@ pub fn files_and_untracked(root: &Path) -> Result<(Files, Untracked), String> {
     untracked.included.retain(|path| files.contains_key(path));
     untracked.committed_backups.retain(|path| files.contains_key(path));
     Ok((files.into_iter().map(|(path, content)| (student_path(path), content)).collect(), untracked))
+}
+
+/// Reads the model solution from the staff's kit in `root`, keyed by the paths of the students' files. [`files`] never
+/// includes it.
+///
+/// # Errors
+///
+/// If it cannot be read.
+pub fn model_solution(root: &Path) -> Result<Files, String> {
+    let mut files = Files::new();
+    read(root, ANSWERS, &mut files)?;
+    let sources = files.into_iter().filter(|(path, _)| path.ends_with(".rs"));
+    Ok(sources.map(|(path, content)| (path[ANSWERS.len() + 1..].to_owned(), content)).collect())
 }
 
 /// The path of a file in a student kit, where the licences share a folder.

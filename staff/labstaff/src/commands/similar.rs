@@ -18,7 +18,7 @@ pub(crate) const HELP: &str = "\
 Prepare a class's submissions for JPlag, a plagiarism detector.
 
 This writes the files that `cargo lab grade` would take from each submission into OUT/submissions, and the \
-skeleton into OUT/skeleton, so that the starter code is not counted. The kit's public answers, the reference and the complete \
+skeleton into OUT/skeleton, so that the starter code is not counted. The kit's public answers, the reference, the model solution and the complete \
 variants, join the submissions under names that start with `raftlab-`. It then prints the command to run. \
 JPlag (github.com/jplag/JPlag) needs Java, runs on your machine, and uploads nothing. Other detectors can use \
 the same folders.

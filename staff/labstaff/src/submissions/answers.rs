@@ -8,10 +8,12 @@ use std::fs;
 
 use lab::Error;
 use lab::kit::Kit;
-use lab::lint::normalized;
+use lab::kit::answers::Model;
+use lab::lint::{items, normalized};
 use lab::students::{SourceFile, is_of_lab, labs, modules};
-use labgrading::{Test, sources_under};
+use labgrading::{Test, find_todos, sources_under};
 use lablauncher::code::REFERENCE;
+use labrelease::student_kit::{self, ANSWERS};
 
 use super::submission::Submission;
 use crate::folder::{VARIANTS, entries, name_of};
@@ -22,7 +24,7 @@ const TOKENS_MIN: usize = 100;
 /// The name of the reference among the [`designs`].
 pub(crate) const REFERENCE_NAME: &str = "reference";
 
-/// The files of the reference and of each complete variant, by its name.
+/// The files of the reference, the model solution and each complete variant, by its name.
 pub(crate) fn designs(kit: &Kit) -> Result<BTreeMap<String, Vec<SourceFile>>, Error> {
     // A course may have deleted these folders.
     let variants = entries(&kit.root().join(VARIANTS)).unwrap_or_default();
@@ -37,7 +39,25 @@ pub(crate) fn designs(kit: &Kit) -> Result<BTreeMap<String, Vec<SourceFile>>, Er
             designs.entry(name.clone()).or_default().push(SourceFile { path, text });
         }
     }
+    for mut versions in model_solution(kit)? {
+        designs.entry("answers".into()).or_default().extend(versions.pop());
+    }
     Ok(designs)
+}
+
+/// Each file of the model solution, as it is at the end of each stage.
+fn model_solution(kit: &Kit) -> Result<Vec<Vec<SourceFile>>, Error> {
+    if !kit.root().join(ANSWERS).is_dir() {
+        return Ok(Vec::new());
+    }
+    let files = student_kit::model_solution(kit.root()).map_err(Error::Kit)?;
+    let versions = files.into_iter().map(|(path, content)| {
+        let path = format!("{ANSWERS}/{path}");
+        let model = Model::parse(&String::from_utf8_lossy(&content));
+        let texts = model.map_err(|why| Error::Kit(format!("{path}, {why}")))?.after_each_stage();
+        Ok(texts.into_iter().map(|text| SourceFile { path: path.clone(), text }).collect())
+    });
+    versions.collect()
 }
 
 /// The path of each answer, by its tokens. They are read on first use.
@@ -66,7 +86,8 @@ impl Answers {
 }
 
 fn index(kit: &Kit) -> BTreeMap<Vec<String>, String> {
-    let files = designs(kit).unwrap_or_default().into_values().flatten();
+    let files = designs(kit).unwrap_or_default().into_values().chain(model_solution(kit).unwrap_or_default());
+    let files = files.flatten();
     let mut answers = BTreeMap::from_iter(files.filter_map(|file| Some((tokens(&file.text)?, file.path))));
     // A course may provide an answer in place of a skeleton.
     for provided in kit.files_of(&modules().collect()).iter().flatten().filter_map(|file| tokens(&file.text))
@@ -76,8 +97,14 @@ fn index(kit: &Kit) -> BTreeMap<Vec<String>, String> {
     answers
 }
 
+/// The tokens of a file's finished items. These are sorted, because pasted answers can end up in any order.
 fn tokens(code: &str) -> Option<Vec<String>> {
-    normalized(code).map(without_attributes).filter(|tokens| tokens.len() >= TOKENS_MIN)
+    let mut finished = Vec::new();
+    for item in items(code).ok()?.iter().filter(|item| find_todos(&item.text).is_empty()) {
+        finished.push(without_attributes(normalized(&item.text)?));
+    }
+    finished.sort();
+    Some(finished.concat()).filter(|tokens| tokens.len() >= TOKENS_MIN)
 }
 
 /// Removes outer and inner attributes, which differ between releases and do not make an answer one's own.

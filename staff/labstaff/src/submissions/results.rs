@@ -134,7 +134,7 @@ pub(crate) fn print(
     }
     for (name, copies) in plan.assignment.iter().flat_map(|assignment| &assignment.copies) {
         let title = format!(
-            "copy: {name} has files that equal public answers, apart from comments, attributes and layout:"
+            "copy: {name} has files that equal public answers, apart from comments, attributes, layout and order:"
         );
         let files = copies.iter().map(|(file, answer)| format!("\n  {file} = {answer}"));
         say(&format!("\n{}{}", folded(&title), String::from_iter(files)));

@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use lab::kit::answers::Model;
+
 use super::course::Course;
 use crate::submissions::samples::{from_windows, kit_file, tar_gz, zip};
 
@@ -99,6 +101,20 @@ fn a_copied_answer_of_the_graded_lab_is_recorded_for_the_staff_only() {
             let names_answer = fs::read_to_string(&file).unwrap().contains(answer);
             assert_eq!(names_answer, is_noted && file.ends_with("class.json"), "{file:?}");
         }
+    }
+}
+
+#[test]
+fn the_pasted_answers_of_a_stage_are_a_copy_in_any_order() {
+    let answer = "staff/answers/labraft/src/raft.rs";
+    let model = Model::parse(&String::from_utf8(kit_file(answer)).unwrap()).unwrap();
+    for (code, stage) in model.after_each_stage().iter().zip(["2a", "2b", "2c", "2d"]) {
+        let (first, rest) = code.split_at(code.find("#[labrpc::traced]").unwrap());
+        let pasted = format!("{rest}{first}impl Raft {{ fn later(&self) {{ todo!(\"2E\") }} }}");
+        let course = Course::new();
+        course.hand_in(&[("ann/raft.rs", pasted.as_bytes())]);
+        course.grade(stage).unwrap();
+        assert!(fs::read_to_string(course.path("out/class.json")).unwrap().contains(answer), "{stage}");
     }
 }
 
