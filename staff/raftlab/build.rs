@@ -18,22 +18,30 @@ fn main() {
     }
 }
 
-/// Writes out the kit's files, along with a table of them for the program to include.
+/// Writes out the kit's files and the model solution.
 fn write(root: &Path, out: &Path) -> Result<(), String> {
-    for part in student_kit::parts(root)?.iter().map(String::as_str).chain(["staff/labrelease"]) {
+    for part in
+        student_kit::parts(root)?.iter().map(String::as_str).chain(["staff/labrelease", student_kit::ANSWERS])
+    {
         println!("cargo::rerun-if-changed={}", root.join(part).display());
     }
     if let Some(reflog) = student_kit::version::reflog(root) {
         println!("cargo::rerun-if-changed={}", reflog.display());
     }
     println!("cargo::rustc-env=KIT_VERSION={}", student_kit::version::version(root).unwrap_or_default());
+    embed(student_kit::files(root)?, out, "kit")?;
+    embed(student_kit::model_solution(root)?, out, "answers")
+}
+
+/// Writes out `files`, along with the table `NAME.rs` for the program to include.
+fn embed(files: student_kit::Files, out: &Path, name: &str) -> Result<(), String> {
     let io_error = |error| format!("cannot write the kit into {}: {error}", out.display());
     let mut table = String::from("&[\n");
-    for (number, (path, content)) in student_kit::files(root)?.into_iter().enumerate() {
-        let file = out.join(number.to_string());
+    for (number, (path, content)) in files.into_iter().enumerate() {
+        let file = out.join(format!("{name}-{number}"));
         fs::write(&file, content).map_err(io_error)?;
         writeln!(table, "    ({path:?}, include_bytes!({file:?})),")
             .expect("writing to a String cannot fail");
     }
-    fs::write(out.join("kit.rs"), table + "]\n").map_err(io_error)
+    fs::write(out.join(format!("{name}.rs")), table + "]\n").map_err(io_error)
 }

@@ -14,6 +14,10 @@ use lab::students::is_students;
 pub use self::output::{check_place, write};
 pub use self::student_kit::Files;
 
+/// The line that says that a new kit has answers.
+pub const HAS_ANSWERS: &str =
+    "It includes the answers to 2A to 3B, for self-study: see `cargo lab answer`.\n";
+
 /// Checks that the students' files are skeletons.
 ///
 /// # Errors

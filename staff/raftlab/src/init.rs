@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use lab::kit::Kit;
 use lab::kit::identity::{Course, Identity};
 use lab::kit::pristine::{self, ORIGINAL};
+use lab::kit::{Kit, answers};
 use lab::terminal::{STRONG, painted, put};
 use lab::{Error, commands};
 use labrelease::Files;
@@ -12,13 +12,13 @@ use labrelease::Files;
 /// The files of the student kit, with their paths.
 const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/kit.rs"));
 
+/// The files of the model solution.
+const ANSWERS: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/answers.rs"));
+
 /// Writes the kit into `folder`, or updates the kit already in it. `force` also replaces a course's kit, or a newer one.
-pub(crate) fn run(folder: &Path, force: bool) -> Result<(), Error> {
+pub(crate) fn run(folder: &Path, force: bool, with_answers: bool) -> Result<(), Error> {
     commands::watch_for_interrupts()?;
     let place = std::path::absolute(folder).map_err(|error| Error::file("find", folder, &error))?;
-    let files = FILES.iter().map(|&(path, content)| (path.to_owned(), content.to_owned())).collect();
-    let version = Some(env!("KIT_VERSION").to_owned()).filter(|version| !version.is_empty());
-    let mut files = pristine::complete(Identity { course: Course::Standard, version }.stamp(files));
     if let Some(kit) = kit_around(&place) {
         if kit != place && kit.file_name() != place.file_name() {
             return Err(Error::Usage(format!(
@@ -27,11 +27,23 @@ pub(crate) fn run(folder: &Path, force: bool) -> Result<(), Error> {
                 kit.display()
             )));
         }
-        let copy = files.remove(ORIGINAL).unwrap_or_default();
         let target = kit.join("target");
-        return pristine::update(&Kit::at(kit, target), &files, &copy, force);
+        let kit = Kit::at(kit, target);
+        let mut files = kit_files(with_answers || answers::are_in(&kit));
+        let copy = files.remove(ORIGINAL).unwrap_or_default();
+        return pristine::update(&kit, &files, &copy, force);
     }
-    write(folder, &place, &files)
+    write(folder, &place, &kit_files(with_answers))
+}
+
+/// The files of the standard kit.
+fn kit_files(with_answers: bool) -> Files {
+    let owned = |table: &[(&str, &[u8])]| {
+        table.iter().map(|&(path, content)| (path.into(), content.into())).collect()
+    };
+    let files = if with_answers { answers::include(owned(FILES), owned(ANSWERS)) } else { owned(FILES) };
+    let version = Some(env!("KIT_VERSION").to_owned()).filter(|version| !version.is_empty());
+    pristine::complete(Identity { course: Course::Standard, version }.stamp(files))
 }
 
 /// The root folder of the student kit that contains `place`.
@@ -47,8 +59,9 @@ fn write(folder: &Path, place: &Path, files: &Files) -> Result<(), Error> {
     } else {
         (folder.display().to_string(), format!("  cd {}\n", folder.display()))
     };
+    let note = if files.contains_key(answers::ARCHIVE) { labrelease::HAS_ANSWERS } else { "" };
     put(format_args!(
-        "{what} is your lab kit. You will write Raft in it, then a key-value store on top.\n\n{}\n{enter}  cargo lab\n\n\
+        "{what} is your lab kit. You will write Raft in it, then a key-value store on top.\n{note}\n{}\n{enter}  cargo lab\n\n\
          The first run builds the kit, which takes a minute or two.\n",
         painted(STRONG, "Next:")
     ));

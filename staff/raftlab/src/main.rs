@@ -30,12 +30,15 @@ enum Command {
         /// Replace the kit there even if it is newer or belongs to a course.
         #[arg(long)]
         force: bool,
+        /// Include the answers to stages 2A to 3B, for self-study. An update keeps them.
+        #[arg(long)]
+        with_answers: bool,
     },
 }
 
 fn main() -> ExitCode {
-    let Command::Init { folder, force } = Arguments::parse().command;
-    match init::run(&folder, force) {
+    let Command::Init { folder, force, with_answers } = Arguments::parse().command;
+    match init::run(&folder, force, with_answers) {
         Ok(()) => ExitCode::SUCCESS,
         Err(trouble) => {
             anstream::eprintln!("{} {trouble}", painted(BAD, "raftlab:"));

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use lab::kit::identity::{Course, Identity};
-use lab::kit::pristine;
+use lab::kit::{answers, pristine};
 
 #[path = "../../../tools/laboutput/tests/support/mod.rs"]
 mod foreign;
@@ -44,6 +44,21 @@ fn a_kit_is_written_once_and_then_updated() {
         let (is_done, said) = init(here, name);
         assert!(!is_done && said.contains(why), "{said}");
     }
+}
+
+#[test]
+fn answers_are_included_on_request_and_kept() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    let (here, archive) = (folder.path(), folder.path().join("labs").join(answers::ARCHIVE));
+    let has_answers_after = |options: &[&str]| {
+        let mut raftlab = Command::new(env!("CARGO_BIN_EXE_raftlab"));
+        let output = raftlab.current_dir(here).args(["init", "labs"]).args(options).output();
+        assert!(output.expect("the program can be run").status.success());
+        archive.is_file()
+    };
+    assert_eq!([&[][..], &[], &["--with-answers"], &[]].map(has_answers_after), [false, false, true, true]);
+    fs::remove_file(&archive).expect("it is there");
+    assert_eq!([&[][..], &["--with-answers"]].map(has_answers_after), [false, true]);
 }
 
 #[test]

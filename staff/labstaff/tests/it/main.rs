@@ -1,5 +1,6 @@
 //! Tests of the staff's commands, the book and the kit's structure. Those that build whole kits are in `../kits`.
 
+mod answers;
 mod book;
 mod cli;
 mod imports;

@@ -10,7 +10,7 @@ const RAFT: &str = "labraft/src/raft.rs";
 
 /// Runs `cargo lab` in a folder, and checks its exit code and that its output contains `words`.
 #[track_caller]
-fn expect(folder: &Path, arguments: &[&str], exit: i32, words: &str) -> String {
+pub(crate) fn expect(folder: &Path, arguments: &[&str], exit: i32, words: &str) -> String {
     let output = lab_in(folder, arguments).output().expect("the command can be run");
     let said = String::from_utf8_lossy(&[&output.stdout[..], &output.stderr[..]].concat()).into_owned();
     assert!(code(&output) == exit && said.contains(words), "{arguments:?}: {said}");

@@ -13,6 +13,7 @@ use std::io::{Cursor, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use lab::kit::answers::ARCHIVE;
 use lab::kit::identity::{Course, Identity};
 use lab::kit::{Kit, pristine};
 use lab::os::archive;
@@ -49,6 +50,9 @@ stages 4A to 4C are required. Grade its submissions with --kv reference.
 --start-at LAB does the same for any lab in the catalogue: the kit includes the reference for the labs that LAB builds \
 on. If all stages of LAB are optional, they become required in this kit.
 
+With --with-answers, the kit includes a model solution of stages 2A to 3B for self-study, which `cargo lab answer` shows \
+task by task. An update keeps it. A course's kit cannot have it.
+
 A kit records its course (--course) and its version, which is the time of your last commit. `cargo lab update` refuses \
 a kit that is older or belongs to another course. To publish an update into the folder that students clone, repeat the \
 command with --update. If that would add a solution, the command asks first. Without a terminal, or with --force, it \
@@ -82,6 +86,9 @@ pub(crate) struct ReleaseArguments {
     /// Release the students' files as they are in this kit, even if they differ from the skeletons.
     #[arg(long)]
     as_it_is: bool,
+    /// Include the answers to stages 2A to 3B, for self-study.
+    #[arg(long)]
+    with_answers: bool,
     /// The name of the course, such as "CS 451, spring 2027". With --update, the default is the name in DIR.
     #[arg(long, value_name = "NAME", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     course: Option<String>,
@@ -108,12 +115,18 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
         None => check_place(kit, &place)?,
     }
     let start = first_lab(catalog, arguments)?;
-    let local = published.as_ref().map(|old| update::local_changes(&place, old)).transpose()?;
-    let files = checked_files(catalog, kit, start, arguments.as_it_is, local.unwrap_or_default())?;
     let course = match &arguments.course {
         Some(name) => Course::Named(name.clone()),
         None => published.as_ref().and_then(Identity::of).map_or(Course::Unnamed, |identity| identity.course),
     };
+    let model = requested_answers(kit, arguments, &course)?;
+    let local = published.as_ref().map(|old| update::local_changes(&place, old)).transpose()?;
+    let mut files = checked_files(catalog, kit, start, arguments.as_it_is, local.unwrap_or_default())?;
+    let note = if model.is_some() { labrelease::HAS_ANSWERS } else { "" };
+    // They are added after the checks, which therefore cover every other file.
+    if let Some(model) = model {
+        files = lab::kit::answers::include(files, model);
+    }
     let identity = Identity { course, version: version_of(kit) };
     let files = pristine::complete(identity.stamp(files));
     if let Some(old) = &published {
@@ -122,6 +135,7 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
             if start.is_some() || arguments.as_it_is { solutions::added(old, &files) } else { Vec::new() };
         let is_intended = solved.is_empty() || (!arguments.force && solutions::confirm(&solved)?);
         update::publish(&place, &files, &identity, arguments.force)?;
+        terminal::put(note);
         match is_intended {
             true => terminal::put(update::advice(old, &files)),
             false => say(&solutions::warning(&solved, old, named, arguments.as_it_is)),
@@ -145,11 +159,31 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
         None => "Run `cargo lab` in that folder".into(),
     };
     terminal::put(format_args!(
-        "The student kit is in {}: {} files{given}.\nIt belongs to {identity}.\n{next} to see it as a student would.\n",
+        "The student kit is in {}: {} files{given}.\nIt belongs to {identity}.\n{note}{next} to see it as a student would.\n",
         named.display(),
         files.len(),
     ));
     Ok(())
+}
+
+/// The model solution, if the kit is to include it: on request, or because the kit to update has it.
+fn requested_answers(
+    kit: &Kit,
+    arguments: &ReleaseArguments,
+    course: &Course,
+) -> Result<Option<Files>, Error> {
+    let is_kept = arguments.update && arguments.place.join(ARCHIVE).is_file();
+    match course {
+        Course::Named(name) if arguments.with_answers => Err(Error::Usage(format!(
+            "--with-answers is for self-study, but this kit is for the course {name:?}\n\
+             Leave out that option: a course's kit has no answers.\nnothing was written"
+        ))),
+        Course::Named(_) => Ok(None),
+        _ if arguments.with_answers || is_kept => {
+            student_kit::model_solution(kit.root()).map(Some).map_err(unwritten)
+        }
+        _ => Ok(None),
+    }
 }
 
 /// The kit's files for a course that starts at lab `start`, or at the beginning if `start` is `None`. Also checks the

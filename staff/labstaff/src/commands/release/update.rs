@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use lab::kit::identity::Identity;
-use lab::kit::{Kit, pristine};
+use lab::kit::{Kit, answers, pristine};
 use lab::students::{is_of_module, modules};
 use lab::{Error, terminal};
 use labrelease::Files;
@@ -12,8 +12,8 @@ use labworktree::{below, readable};
 
 use super::solutions::todos;
 
-/// The entries of a published kit that are never pushed, or that every update writes.
-const SKIPPED: [&str; 4] = [".git", ".raftlab", "target", pristine::ORIGINAL];
+/// The entries of a published kit that are never pushed, or that every update writes or removes.
+const SKIPPED: [&str; 5] = [".git", ".raftlab", "target", pristine::ORIGINAL, answers::ARCHIVE];
 
 /// The files that have been edited or added in `folder` since it was released as `old`. An update may keep them.
 pub(super) fn local_changes(folder: &Path, old: &Files) -> Result<Files, Error> {

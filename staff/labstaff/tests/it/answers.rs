@@ -1,0 +1,148 @@
+//! The answers for self-study: which kits have them, and what `cargo lab answer` shows. `staff/ci/answers` grades them.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+
+use lab::kit::answers::{ARCHIVE, Model};
+use lab::kit::pristine::ORIGINAL;
+use labgrading::Catalog;
+
+use crate::support::{hand_in, listing, path, read, workspace};
+use crate::updates::expect;
+
+const RAFT: &str = "labraft/src/raft.rs";
+const FILES: [&str; 3] = [RAFT, "labkv/src/server.rs", "labkv/src/client.rs"];
+
+/// The contents of the files in a folder, by their paths in it.
+type Contents = Vec<(String, Vec<u8>)>;
+
+/// A release takes seconds, so the tests share these two.
+static DEFAULT: LazyLock<Contents> = LazyLock::new(|| release(&[], "course, version"));
+static WITH_ANSWERS: LazyLock<Contents> =
+    LazyLock::new(|| release(&["--with-answers"], "includes the answers"));
+
+fn contents(folder: &Path) -> Contents {
+    let read = |name: String| (name.clone(), fs::read(folder.join(name)).expect("it can be read"));
+    listing(folder).into_iter().map(read).collect()
+}
+
+fn release(options: &[&str], words: &str) -> Contents {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    expect(&workspace(), &[&["release", path(folder.path())], options].concat(), 0, words);
+    contents(folder.path())
+}
+
+fn kit(files: &Contents) -> tempfile::TempDir {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    for (name, content) in files {
+        lab::os::disk::write(&folder.path().join(name), content).expect("it can be written");
+    }
+    folder
+}
+
+fn model(file: &str) -> PathBuf {
+    workspace().join("staff/answers").join(file)
+}
+
+/// The files of a kit that contain a line of the model solution's finished `start`, even in an archive.
+fn files_with_answers(kit: &Path) -> Vec<String> {
+    let line = "// The lock is held throughout, so the server cannot be deposed after the check.";
+    assert!(read(&model(RAFT)).contains(line));
+    let files =
+        contents(kit).into_iter().filter(|(_, content)| String::from_utf8_lossy(content).contains(line));
+    files.map(|(name, _)| name).collect()
+}
+
+#[test]
+fn a_default_kit_contains_no_answer() {
+    let (default, with_answers) = (kit(&DEFAULT), kit(&WITH_ANSWERS));
+    assert_eq!(files_with_answers(default.path()), [""; 0]);
+    assert_eq!(files_with_answers(with_answers.path()), [ARCHIVE, ORIGINAL]);
+    let differing = WITH_ANSWERS.iter().filter(|file| !DEFAULT.contains(file)).map(|(name, _)| name);
+    assert_eq!(Vec::from_iter(differing), [ARCHIVE, ORIGINAL]);
+    expect(
+        default.path(),
+        &["answer", "2a", "1"],
+        2,
+        "this kit has no answers\nIf you are studying on your own",
+    );
+}
+
+#[test]
+fn an_update_keeps_the_choice() {
+    let (default, with_answers) = (kit(&DEFAULT), kit(&WITH_ANSWERS));
+    let (default, with_answers) = (default.path(), with_answers.path());
+    expect(default, &["update", path(with_answers)], 0, "left out the new kit's answers");
+    expect(with_answers, &["update", path(default)], 0, "kept this kit's answers");
+    assert!(contents(default) == *DEFAULT && contents(with_answers) == *WITH_ANSWERS);
+    // A learner has copied in the archive of an older kit.
+    hand_in(default, "", &[(ARCHIVE, "old")]);
+    expect(default, &["answer"], 3, "kit-answers.tar is damaged");
+    expect(default, &["update", path(with_answers)], 0, "updated");
+    expect(default, &["answer", "2a", "1"], 0, "fn request_vote");
+    expect(&workspace(), &["release", path(with_answers), "--update"], 0, "includes the answers");
+    assert!(contents(with_answers) == *WITH_ANSWERS);
+}
+
+#[test]
+fn a_courses_kit_never_has_answers() {
+    let folder = kit(&WITH_ANSWERS);
+    let release = |place: &Path, options: &[&str], exit, words| {
+        expect(&workspace(), &[&["release", path(place)], options].concat(), exit, words)
+    };
+    let (kit, refusal) = (folder.path(), "a course's kit has no answers");
+    release(&kit.join("new"), &["--with-answers", "--course", "CS 1"], 2, refusal);
+    assert!(!kit.join("new").exists());
+    release(kit, &["--update", "--force", "--course", "CS 1"], 0, "removed files:\n  kit-answers.tar");
+    release(kit, &["--update", "--force", "--with-answers"], 2, refusal);
+    assert_eq!(files_with_answers(kit), [""; 0]);
+    assert!(!expect(kit, &["answer"], 2, "your course's kit has no answers").contains("--with-answers"));
+}
+
+#[test]
+fn every_task_has_an_answer_without_the_functions_of_later_stages() {
+    let (folder, catalog) = (kit(&WITH_ANSWERS), Catalog::load().expect("it is valid"));
+    let skeletons = FILES.map(|file| read(&workspace().join(file))).concat();
+    let required = catalog.stages.iter().filter(|stage| !stage.is_further);
+    for stage in required.map(|stage| stage.id.as_str()) {
+        let answers = String::from_iter(
+            BTreeSet::from_iter(catalog.tests_of(stage).filter_map(|test| test.task))
+                .into_iter()
+                .map(|task| expect(folder.path(), &["answer", stage, &task.to_string()], 0, "fn ")),
+        );
+        for stub in skeletons.split("    fn ").skip(1) {
+            let (name, body) = stub.split_once('(').expect("it has parameters");
+            let Some((_, message)) = body.split_once("todo!(\"") else { continue };
+            let owner = message[..2].to_lowercase();
+            let is_used = [" ", ".", ":"].iter().any(|before| answers.contains(&format!("{before}{name}(")));
+            assert!(owner != stage || answers.contains(&format!("fn {name}(")), "{stage} lacks {name}");
+            assert!(*owner <= *stage || owner[..1] != stage[..1] || !is_used, "{stage} reveals {name}");
+        }
+    }
+}
+
+#[test]
+fn the_command_shows_the_current_task_and_compares_a_stage() {
+    let folder = kit(&WITH_ANSWERS);
+    let kit = folder.path();
+    let first = expect(kit, &["answer"], 0, "// The answer to task 1 of 2A, in labraft/src/raft.rs.\n");
+    assert!(first.contains("fn request_vote") && !first.contains("election_deadline"), "{first}");
+    expect(kit, &["answer", "2b", "7"], 2, "2B has no task 7; its tasks are 1 to 6");
+    expect(kit, &["answer", "2e"], 2, "The stages with answers are 2a, 2b, 2c, 2d, 3a, 3b.");
+    expect(kit, &["answer", "2B"], 0, "\n-     todo!(\"2B: compare the terms");
+    assert!(contents(kit) == *WITH_ANSWERS);
+
+    let stages = Model::parse(&read(&model(RAFT))).expect("it is valid").after_each_stage();
+    let own = stages[0].replace("if term > self", "if term >= self");
+    fs::remove_file(kit.join(RAFT)).expect("the kit has it");
+    hand_in(kit, "labraft/src/raft", &[("mod.rs", &own)]);
+    let comparison = expect(kit, &["answer", "2a"], 0, "State::observe_term, in labraft/src/raft/mod.rs\n");
+    assert_eq!(
+        Vec::from_iter(comparison.lines().filter(|line| line.starts_with(['-', '+']))),
+        ["-     if term >= self.persistent.current_term {", "+     if term > self.persistent.current_term {"]
+    );
+    hand_in(kit, "labraft/src/raft", &[("log.rs", "\nfn unfinished() {\n")]);
+    expect(kit, &["answer", "2a"], 2, "cannot compare labraft/src/raft/log.rs:2\n");
+}
