@@ -71,6 +71,9 @@ pub const CATALOG: &str = "tests/catalog.toml";
 /// The folder in the staff kit that contains text used only in student kits.
 const TEXTS: &str = "staff/labrelease/src/student_kit/texts";
 
+/// The instructions for AI assistants. They are read from [`TEXTS`] at each release, so a course can edit or delete them.
+const AGENTS: &str = "AGENTS.md";
+
 /// The folder in the staff kit that contains the model solution. Its files have the paths of the students' files.
 pub const ANSWERS: &str = "staff/answers";
 
@@ -104,6 +107,10 @@ pub fn files_and_untracked(root: &Path) -> Result<(Files, Untracked), String> {
     {
         own_tests::remove(&mut files, package, &catalog)?;
     }
+    let agents = format!("{TEXTS}/{AGENTS}");
+    if root.join(&agents).is_file() {
+        read(root, &agents, &mut files)?;
+    }
     let requested = Requested::by_course(root)?;
     for (path, content) in files.iter().filter(|(path, _)| !requested.covers(path)) {
         check_markers(root, path).and_then(|()| check_leaks(path, content)).map_err(|why| {
@@ -135,9 +142,13 @@ pub fn model_solution(root: &Path) -> Result<Files, String> {
     Ok(sources.map(|(path, content)| (path[ANSWERS.len() + 1..].to_owned(), content)).collect())
 }
 
-/// The path of a file in a student kit, where the licences share a folder.
+/// The path of a file in a student kit, where the licences share a folder, and the texts are at the top.
 fn student_path(path: String) -> String {
-    if path.starts_with("LICENSE") { format!("licenses/{path}") } else { path }
+    match path.strip_prefix(TEXTS) {
+        Some(name) => name.trim_start_matches('/').into(),
+        None if path.starts_with("LICENSE") => format!("licenses/{path}"),
+        None => path,
+    }
 }
 
 /// Replaces the students' files at `to` with the reference in the folder `from`. `to` is a module or a source folder.

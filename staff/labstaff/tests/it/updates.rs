@@ -84,6 +84,34 @@ fn an_update_is_published_into_the_folder_that_students_clone() {
 }
 
 #[test]
+fn a_course_can_edit_or_omit_the_instructions_for_assistants() {
+    let (staffs, kit) = (copy_of_the_kit(), tempfile::tempdir().expect("a folder can be created"));
+    let (staffs, kit) = (staffs.path(), kit.path());
+    let (source, released) =
+        (staffs.join("staff/labrelease/src/student_kit/texts/AGENTS.md"), kit.join("AGENTS.md"));
+    let set = |file: &Path, text: Option<&str>| {
+        text.map_or_else(|| fs::remove_file(file), |text| fs::write(file, text)).expect("it can be changed");
+    };
+    let after_update = || {
+        expect(staffs, &["release", path(kit), "--update"], 0, "Commit and push");
+        fs::read_to_string(&released).ok()
+    };
+    expect(staffs, &["release", path(kit)], 0, "The student kit");
+    assert!(read(&released).contains("Act as a tutor"));
+    // `cargo lab doctor` reports changes only to the files in this list.
+    assert!(!read(&kit.join("kit-files.txt")).contains("AGENTS.md"));
+    for text in [None, Some("Our policy")] {
+        set(&source, text);
+        assert_eq!(after_update().as_deref(), text);
+    }
+    set(&source, Some("A newer text"));
+    for text in [Some("Edited after the release"), None] {
+        set(&released, text);
+        assert_eq!(after_update().as_deref(), text);
+    }
+}
+
+#[test]
 fn an_update_leaves_out_stray_solutions_and_names_what_it_adds() {
     let (staffs, kit) = (copy_of_the_kit(), tempfile::tempdir().expect("a folder can be created"));
     let (staffs, kit) = (staffs.path(), kit.path());
