@@ -4,6 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use lab::kit::{Kit, pristine};
+
 use crate::support::{code, copy_folder, copy_of_the_kit, hand_in, lab_in, path, read, workspace};
 
 const RAFT: &str = "labraft/src/raft.rs";
@@ -92,11 +94,15 @@ fn a_course_can_edit_or_omit_the_instructions_for_assistants() {
     let set = |file: &Path, text: Option<&str>| {
         text.map_or_else(|| fs::remove_file(file), |text| fs::write(file, text)).expect("it can be changed");
     };
+    // The command would spend seconds on looking for answers in each release.
+    let release = || pristine::complete(labrelease::student_kit::files(staffs).expect("it can be read"));
     let after_update = || {
-        expect(staffs, &["release", path(kit), "--update"], 0, "Commit and push");
+        let files = release();
+        pristine::replace(&Kit::at(kit.into(), kit.join("target")), &files, &files[pristine::ORIGINAL])
+            .expect("it can be updated");
         fs::read_to_string(&released).ok()
     };
-    expect(staffs, &["release", path(kit)], 0, "The student kit");
+    labrelease::write(kit, &release()).expect("it can be written");
     assert!(read(&released).contains("Act as a tutor"));
     // `cargo lab doctor` reports changes only to the files in this list.
     assert!(!read(&kit.join("kit-files.txt")).contains("AGENTS.md"));
