@@ -14,9 +14,13 @@ use lab::students::is_students;
 pub use self::output::{check_place, write};
 pub use self::student_kit::Files;
 
-/// The line that says that a new kit has answers.
-pub const HAS_ANSWERS: &str =
-    "It includes the answers to 2A to 3B, for self-study: see `cargo lab answer`.\n";
+/// The line that says that a kit has answers; empty if it has none.
+pub fn note_on_answers(files: &Files) -> &'static str {
+    match files.contains_key(lab::kit::answers::ARCHIVE) {
+        true => "The kit includes the answers to 2A to 3B for self-study: `cargo lab answer`.\n",
+        false => "",
+    }
+}
 
 /// Checks that the students' files are skeletons.
 ///

@@ -7,7 +7,7 @@ use lab::kit::pristine::{self, ORIGINAL};
 use lab::kit::{Kit, answers};
 use lab::terminal::{STRONG, painted, put};
 use lab::{Error, commands};
-use labrelease::Files;
+use labrelease::{Files, note_on_answers};
 
 /// The files of the student kit, with their paths.
 const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/kit.rs"));
@@ -31,7 +31,7 @@ pub(crate) fn run(folder: &Path, force: bool, with_answers: bool) -> Result<(), 
         let kit = Kit::at(kit, target);
         let mut files = kit_files(with_answers || answers::are_in(&kit));
         let copy = files.remove(ORIGINAL).unwrap_or_default();
-        return pristine::update(&kit, &files, &copy, force);
+        return pristine::update(&kit, &files, &copy, force).map(|()| put(note_on_answers(&files)));
     }
     write(folder, &place, &kit_files(with_answers))
 }
@@ -59,7 +59,7 @@ fn write(folder: &Path, place: &Path, files: &Files) -> Result<(), Error> {
     } else {
         (folder.display().to_string(), format!("  cd {}\n", folder.display()))
     };
-    let note = if files.contains_key(answers::ARCHIVE) { labrelease::HAS_ANSWERS } else { "" };
+    let note = note_on_answers(files);
     put(format_args!(
         "{what} is your lab kit. You will write Raft in it, then a key-value store on top.\n{note}\n{}\n{enter}  cargo lab\n\n\
          The first run builds the kit, which takes a minute or two.\n",

@@ -71,6 +71,18 @@ fn a_default_kit_contains_no_answer() {
 }
 
 #[test]
+fn the_model_solution_has_the_skeletons_signatures_and_doc_comments() {
+    for file in FILES {
+        let (skeleton, model) = (read(&workspace().join(file)), read(&model(file)));
+        for line in
+            skeleton.lines().map(str::trim).filter(|line| line.starts_with("fn ") || line.starts_with("///"))
+        {
+            assert!(model.contains(line), "staff/answers/{file} lacks: {line}");
+        }
+    }
+}
+
+#[test]
 fn an_update_keeps_the_choice() {
     let (default, with_answers) = (kit(&DEFAULT), kit(&WITH_ANSWERS));
     let (default, with_answers) = (default.path(), with_answers.path());
@@ -129,6 +141,10 @@ fn the_command_shows_the_current_task_and_compares_a_stage() {
     let kit = folder.path();
     let first = expect(kit, &["answer"], 0, "// The answer to task 1 of 2A, in labraft/src/raft.rs.\n");
     assert!(first.contains("fn request_vote") && !first.contains("election_deadline"), "{first}");
+    for name in ["2a::vote_table", "2a::task_1"] {
+        assert_eq!(expect(kit, &["answer", name], 0, ""), first);
+    }
+    expect(kit, &["answer", "2b::fault_storm"], 2, "belongs to no single task");
     expect(kit, &["answer", "2b", "7"], 2, "2B has no task 7; its tasks are 1 to 6");
     expect(kit, &["answer", "2e"], 2, "The stages with answers are 2a, 2b, 2c, 2d, 3a, 3b.");
     expect(kit, &["answer", "2B"], 0, "\n-     todo!(\"2B: compare the terms");

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use clap::Args;
-use labgrading::Catalog;
+use labgrading::{Catalog, Test};
 
 use crate::error::Error;
 use crate::kit::answers::{ARCHIVE, Answer, Answers, Task};
@@ -29,7 +29,7 @@ solution at the end of 2B, function by function, so it reveals all of that stage
 
 #[derive(Args, Debug)]
 pub(super) struct AnswerArguments {
-    /// The stage, such as 2b.
+    /// The stage, such as 2b. A checkpoint, such as 2b::resends, stands for its task.
     #[arg(value_name = "STAGE")]
     stage: Option<String>,
     /// The number of a task in that stage. Without it, the whole stage is compared with your code.
@@ -40,7 +40,10 @@ pub(super) struct AnswerArguments {
 pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> Result<(), Error> {
     let answers = Answers::read(kit)?.ok_or_else(|| no_answers(kit))?;
     let (stage, number) = match &arguments.stage {
-        Some(stage) => (stage.to_lowercase(), arguments.task),
+        Some(name) => match named_task(catalog, &name.to_lowercase())? {
+            Some(task) => (task.stage, arguments.task.or(Some(task.number))),
+            None => (name.to_lowercase(), arguments.task),
+        },
         None => current_task(catalog, kit, &answers).map(|task| (task.stage, Some(task.number)))?,
     };
     let tasks = tasks_of(&answers, &stage)?;
@@ -76,6 +79,15 @@ fn tasks_of<'a>(answers: &'a Answers, stage: &str) -> Result<Vec<&'a Task>, Erro
     Ok(tasks)
 }
 
+/// The task of a test, or one that is named as in `cargo lab hint 2b::task_3`. `None` for the name of a stage.
+fn named_task(catalog: &Catalog, name: &str) -> Result<Option<Task>, Error> {
+    let Some((stage, rest)) = name.split_once("::") else { return Ok(None) };
+    match rest.strip_prefix("task_").and_then(|number| number.parse().ok()) {
+        Some(number) => Ok(Some(Task { stage: stage.into(), number })),
+        None => task_of(catalog.test(name).ok_or_else(|| catalog.unknown(name))?).map(Some),
+    }
+}
+
 /// The task of the test that the student should work on next.
 fn current_task(catalog: &Catalog, kit: &Kit, answers: &Answers) -> Result<Task, Error> {
     let last = saved_grades::read(kit)?;
@@ -85,11 +97,15 @@ fn current_task(catalog: &Catalog, kit: &Kit, answers: &Answers) -> Result<Task,
                 .into(),
         ));
     };
+    tasks_of(answers, test.stage())?;
+    task_of(test)
+}
+
+fn task_of(test: &Test) -> Result<Task, Error> {
     let stage = test.stage();
-    tasks_of(answers, stage)?;
     let number = test.task.ok_or_else(|| {
         Error::Usage(format!(
-            "your next step is {}, which belongs to no single task\n\
+            "{} belongs to no single task\n\
              To compare the whole stage with the model solution: cargo lab answer {stage}",
             test.id
         ))

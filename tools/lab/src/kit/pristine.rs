@@ -14,7 +14,7 @@ use crate::error::Error;
 use crate::kit::identity::Identity;
 use crate::kit::plan::Plan;
 use crate::kit::succession::{CATALOG, objections, removed_tests};
-use crate::kit::{Kit, backups, checksums};
+use crate::kit::{Kit, answers, backups, checksums};
 pub use crate::os::archive::Files;
 use crate::os::archive::{SIZE_MAX, read_file, stays_inside, tar, untar};
 use crate::terminal::{self, fitted, put};
@@ -163,6 +163,7 @@ pub fn update(kit: &Kit, new: &Files, copy: &[u8], force: bool) -> Result<(), Er
     }
     put(list("removed tests:", &removed_tests(&old, new)));
     put(list("removed files:", &plan.removed));
+    plan.discarded.retain(|path| *path != answers::ARCHIVE);
     put(list("discarded your changes to these files, which affect grading:", &plan.discarded));
     name_backup(backup.as_deref());
     for path in plan.kept {

@@ -48,7 +48,8 @@ pub(crate) fn comparison(
     let mut text = fitted(
         &format!(
             "Your {path}, compared with the model solution at the end of {stage}.\n\
-             Lines with - are only in yours, and lines with + only in the model. A difference need not be a mistake.\n"
+             Lines with - are only in yours, and lines with + only in the model.\n\
+             A difference need not be a mistake.\n"
         ),
         width,
     );
@@ -68,7 +69,9 @@ pub(crate) fn comparison(
         !is_known && !own.name.is_empty() && find_todos(&own.text).is_empty()
     };
     let extra = Vec::from_iter(students.iter().map(|(_, own)| own).filter(is_extra).map(Item::path));
-    for (title, names) in [("The same, apart from comments and layout", equal), ("Only in yours", extra)] {
+    for (title, names) in
+        [("The same, apart from comments and layout", equal), ("Only in yours, or from a later stage", extra)]
+    {
         if !names.is_empty() {
             text += &fitted(&format!("\n{title}: {}\n", names.join(", ")), width);
         }
@@ -154,7 +157,7 @@ mod tests {
             text.split_once("\n\n").unwrap().1,
             "Raft::moved, in raft/log.rs\n  fn moved() {\n   a();\n-    c();\n+  b();\n  }\n\n\
              State::helper, only in the model\n+ fn helper() {}\n\n\
-             The same, apart from comments and layout: State::same\n\nOnly in yours: Raft::mine\n"
+             The same, apart from comments and layout: State::same\n\nOnly in yours, or from a later stage: Raft::mine\n"
         );
     }
 }

@@ -122,11 +122,11 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
     let model = requested_answers(kit, arguments, &course)?;
     let local = published.as_ref().map(|old| update::local_changes(&place, old)).transpose()?;
     let mut files = checked_files(catalog, kit, start, arguments.as_it_is, local.unwrap_or_default())?;
-    let note = if model.is_some() { labrelease::HAS_ANSWERS } else { "" };
     // They are added after the checks, which therefore cover every other file.
     if let Some(model) = model {
         files = lab::kit::answers::include(files, model);
     }
+    let note = labrelease::note_on_answers(&files);
     let identity = Identity { course, version: version_of(kit) };
     let files = pristine::complete(identity.stamp(files));
     if let Some(old) = &published {
