@@ -9,7 +9,7 @@ use lab::kit::answers::{ARCHIVE, Model};
 use lab::kit::pristine::ORIGINAL;
 use labgrading::Catalog;
 
-use crate::support::{hand_in, listing, path, read, workspace};
+use crate::support::{hand_in, lab_in, listing, path, read, workspace};
 use crate::updates::expect;
 
 const RAFT: &str = "labraft/src/raft.rs";
@@ -80,6 +80,24 @@ fn the_model_solution_has_the_skeletons_signatures_and_doc_comments() {
             assert!(model.contains(line), "staff/answers/{file} lacks: {line}");
         }
     }
+}
+
+#[test]
+fn the_last_hint_offers_the_answer_only_if_the_kit_has_it() {
+    let offers = |files: &Contents, task: &str| {
+        let folder = kit(files);
+        // The number of hints shown is stored in the target folder.
+        let mut hint = lab_in(folder.path(), &["hint", task]);
+        hint.env("CARGO_TARGET_DIR", folder.path().join("target"));
+        [(); 4].map(|()| {
+            let text = String::from_utf8(hint.output().expect("it can be run").stdout).expect("it is text");
+            assert!(text.starts_with("Hints for"), "{text}");
+            text.contains("cargo lab answer")
+        })
+    };
+    assert_eq!(offers(&WITH_ANSWERS, "2b::task_3"), [false, false, false, true]);
+    assert_eq!(offers(&WITH_ANSWERS, "2e::task_1"), [false; 4]);
+    assert_eq!(offers(&DEFAULT, "2b::task_3"), [false; 4]);
 }
 
 #[test]

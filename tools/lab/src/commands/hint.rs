@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use labgrading::{Catalog, Evidence, HintLevels, Hints, Test};
 
 use crate::error::Error;
-use crate::kit::{Code, Kit, hints};
+use crate::kit::{Code, Kit, answers, hints};
 use crate::run::next_step::{Work, choose, is_failure, teaches};
 use crate::run::saved_grades::{self, SavedGrade, SavedGrades, read_note, write_note};
 use crate::run::{compile_error, traces};
@@ -74,6 +74,7 @@ pub(super) fn next(
     let mut text = failure.map(|failure| diagnosis(kit, test, failure)).unwrap_or_default();
     let (topic, remark) = select(catalog, hints()?, last, request);
     text = fitted(&(text + &remark), width);
+    let mut is_exhausted = failure.is_some();
     if let Some(Topic { subject, levels, is_task }) = &topic {
         let mut shown: BTreeMap<String, usize> = read_note(kit, SHOWN)?;
         let count = shown.get(subject).map_or(1, |count| count + 1).min(levels.len());
@@ -83,10 +84,11 @@ pub(super) fn next(
             (Interface::Watch, _) => "Press h",
         };
         text += &describe(subject, &levels[..count], levels.len(), width, how);
+        is_exhausted = count == levels.len();
         shown.insert(subject.clone(), count);
         write_note(kit, SHOWN, &shown)?;
         if *is_task {
-            return Ok(text);
+            return Ok(if is_exhausted { text + &offer_answer(kit, test) } else { text });
         }
     }
     let mut rest = match (topic, failure) {
@@ -107,7 +109,24 @@ pub(super) fn next(
             }
         };
     }
+    if is_exhausted {
+        rest += &offer_answer(kit, test);
+    }
     Ok(text + &fitted(&rest, width))
+}
+
+/// Says how to see the answer for a test. Empty unless the kit has it.
+fn offer_answer(kit: &Kit, test: &Test) -> String {
+    let stage = test.stage();
+    match test.task {
+        _ if !answers::cover(kit, stage) => String::new(),
+        Some(task) => {
+            format!("\nStill stuck? See the answer to task {task}: cargo lab answer {stage} {task}\n")
+        }
+        None => {
+            format!("\nStill stuck? Compare your code with the model solution: cargo lab answer {stage}\n")
+        }
+    }
 }
 
 /// Interprets the name of a test, a stage, or a task such as `2b::task_4`.

@@ -33,6 +33,14 @@ pub fn are_in(kit: &Kit) -> bool {
     kit.root().join(ARCHIVE).is_file()
 }
 
+/// True if the kit has answers for a stage. A damaged archive counts as none, so that it cannot break a hint.
+pub(crate) fn cover(kit: &Kit, stage: &str) -> bool {
+    Answers::read(kit)
+        .ok()
+        .flatten()
+        .is_some_and(|answers| answers.tasks().iter().any(|task| task.stage == stage))
+}
+
 /// The model solution: the path of each of the student's files that it covers, and its model.
 pub(crate) struct Answers(Vec<(String, Model)>);
 

@@ -13,7 +13,7 @@ use labgrading::{Catalog, Class, Lab, Stage, Test};
 pub(crate) use self::choice::{choose, is_failure, teaches};
 use crate::error::Error;
 use crate::kit::todos::{self, Todo, was_shipped_complete};
-use crate::kit::{Code, Kit};
+use crate::kit::{Code, Kit, answers};
 use crate::run::saved_grades::{SavedGrade, SavedGrades};
 
 /// The state of the student's work: the latest grades and the remaining `todo!`s.
@@ -30,6 +30,8 @@ pub(crate) struct Work<'a> {
     replaced: BTreeSet<&'a str>,
     /// The stage that the student has completed since the last edit, if any.
     completed: Option<&'a Stage>,
+    /// True if the kit has answers for that stage.
+    has_answers: bool,
 }
 
 impl<'a> Work<'a> {
@@ -54,13 +56,15 @@ impl<'a> Work<'a> {
         let labs_that = |are_meant: &dyn Fn(&Lab) -> bool| {
             catalog.labs.iter().filter(|lab| are_meant(lab)).map(|lab| &*lab.id).collect()
         };
+        let completed = last.just_completed(kit)?.and_then(|id| catalog.stage(id));
         Ok(Work {
             catalog,
             last,
             sources: labs.into_iter().map(sources).collect::<Result<_, Error>>()?,
             given: labs_that(&|lab| was_shipped_complete(kit, lab, &todos)),
             replaced: labs_that(&|lab| codes.iter().all(|code| code.given_for(lab).is_some())),
-            completed: last.just_completed(kit)?.and_then(|id| catalog.stage(id)),
+            completed,
+            has_answers: completed.is_some_and(|stage| answers::cover(kit, &stage.id)),
             todos,
         })
     }

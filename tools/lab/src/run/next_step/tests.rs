@@ -30,6 +30,7 @@ fn work<'a>(catalog: &'a Catalog, last: &'a SavedGrades, text: &str) -> Work<'a>
         given: BTreeSet::new(),
         replaced: BTreeSet::new(),
         completed: None,
+        has_answers: false,
     }
 }
 
@@ -178,6 +179,16 @@ fn a_raft_that_came_with_the_kit_counts_as_complete() {
     assert!(next(&grades).starts_with("Next: 3a::"));
     grades.tests.insert("2b::resends".into(), last(Some(Class::Liveness), "nothing came"));
     assert!(next(&grades).starts_with("Next: 2b::resends"));
+}
+
+#[test]
+fn a_completed_stage_offers_the_comparison_only_in_a_kit_with_answers() {
+    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
+    grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
+    for has_answers in [false, true] {
+        let work = Work { completed: catalog.stage("2a"), has_answers, ..work(&catalog, &grades, "") };
+        assert_eq!(work.completion("").contains("cargo lab answer 2a\n"), has_answers);
+    }
 }
 
 #[test]

@@ -132,6 +132,9 @@ impl Work<'_> {
             "{upper} is complete, with {points} of {points} points. Commit it:\n      \
              git add . && git commit -m \"{upper}\"\n"
         );
+        if self.has_answers {
+            text.push_str(&format!("Compare it with the model solution:\n      cargo lab answer {id}\n"));
+        }
         if SEARCH_STAGES.contains(&id.as_str()) && stage.lab() == "2" {
             text.push_str(&format!("Watch your cluster in a browser:\n      cargo lab play{suffix}\n"));
         }
