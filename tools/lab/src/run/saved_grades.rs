@@ -93,9 +93,11 @@ impl SavedGrade {
             notes: report.filter(|_| is_unwritten).map(after_summary).unwrap_or_default(),
         }
     }
+}
 
+#[cfg(test)]
+impl SavedGrade {
     /// A failure for tests.
-    #[cfg(test)]
     pub(crate) fn violating(rule: &str, evidence: Evidence) -> SavedGrade {
         SavedGrade {
             class: Some(if evidence == Evidence::Silence { Class::Liveness } else { Class::Safety }),
