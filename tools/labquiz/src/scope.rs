@@ -23,12 +23,11 @@ pub const PANIC_RULES: [&str; 3] = ["NO_PANIC", "NO_OVERFLOW", "REPEATABLE"];
 
 /// The rules about what is on disk. A test reports their violation at once, without waiting for the crash that would
 /// do the harm.
-pub const PRECAUTION_RULES: [&str; 7] = [
+pub const PRECAUTION_RULES: [&str; 6] = [
     "SAVED_BEFORE_ANSWER",
     "VOTE_STAYS_SAVED",
     "SAVED_BEFORE_LEADING",
     "SAVED_BEFORE_COMMIT",
-    "OWN_INDEXES",
     "NO_HOLE",
     "SNAPSHOT_SAVED_WITH_INDEX",
 ];
