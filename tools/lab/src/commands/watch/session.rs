@@ -309,6 +309,10 @@ impl<'a> Session<'a> {
     fn new_task(&self) -> Option<String> {
         let (previous, current) = (self.previous?, self.current?);
         let (done, next) = (previous.task?, current.task?);
+        // A panic or a deadlock comes from code that the student has already written.
+        if self.saved.tests.get(&current.id).is_some_and(|grade| grade.is_line) {
+            return None;
+        }
         let mut earlier =
             self.catalog.tests_of(current.stage()).filter(|test| test.task.is_some_and(|task| task <= done));
         (previous.stage() == current.stage() && !earlier.any(|test| self.saved.is_open(&test.id))).then(|| {
