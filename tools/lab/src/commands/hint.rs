@@ -88,7 +88,7 @@ pub(super) fn next(
         shown.insert(subject.clone(), count);
         write_note(kit, SHOWN, &shown)?;
         if *is_task {
-            return Ok(if is_exhausted { text + &offer_answer(kit, test) } else { text });
+            return Ok(if is_exhausted { text + &offer_answer(kit, test.stage(), test.task) } else { text });
         }
     }
     let mut rest = match (topic, failure) {
@@ -110,15 +110,16 @@ pub(super) fn next(
         };
     }
     if is_exhausted {
-        rest += &offer_answer(kit, test);
+        // A failure for another rule, such as a panic, may come from the code of any task.
+        let task = test.task.filter(|_| failure.is_none_or(|failure| teaches(test, failure)));
+        rest += &offer_answer(kit, test.stage(), task);
     }
     Ok(text + &fitted(&rest, width))
 }
 
-/// Says how to see the answer for a test. Empty unless the kit has it.
-fn offer_answer(kit: &Kit, test: &Test) -> String {
-    let stage = test.stage();
-    match test.task {
+/// Says how to see the answer to a task, or else to its stage. Empty unless the kit has it.
+fn offer_answer(kit: &Kit, stage: &str, task: Option<u32>) -> String {
+    match task {
         _ if !answers::cover(kit, stage) => String::new(),
         Some(task) => {
             format!("\nStill stuck? See the answer to task {task}: cargo lab answer {stage} {task}\n")
