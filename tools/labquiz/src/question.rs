@@ -24,7 +24,7 @@ pub const ALTERNATIVES: &str = "A change can break several rules, so a different
 pub struct Question {
     /// The path of the changed file within the kit.
     pub file: String,
-    /// The name of the changed function.
+    /// The name of the changed function or struct.
     pub function: String,
     /// The change, with the code around it.
     pub diff: Vec<DiffLine>,

@@ -17,9 +17,9 @@ pub struct Mutant {
     pub file: PathBuf,
     /// The line on which the change starts.
     pub line: usize,
-    /// The name of the function that it changes.
+    /// The name of the function or struct that it changes.
     pub function: String,
-    /// The bytes of that function, from its signature to its closing brace.
+    /// The bytes of that item, from its signature or its `derive` to its closing brace.
     pub extent: Range<usize>,
     /// The edit that has the same effect without a switch; `None` if it takes more than one replacement.
     pub change: Option<Change>,

@@ -7,7 +7,7 @@ use labgrading::Lab;
 use labworktree::Overlay;
 
 use super::edits::{Edited, Edits};
-use super::find::{Operators, find};
+use super::find::{Operators, SKIP_FIELD, find};
 use super::mutant::Mutant;
 
 /// The environment variable that selects the mutant for a test process.
@@ -79,7 +79,8 @@ impl Mutated {
             files.insert(source.path.clone(), format!("{}\n{}", edited.text, source.appendix));
             let root = Path::new(&source.lab.source()).join("lib.rs");
             let text = String::from_utf8_lossy(kit.get(&root).map_or(&[], Vec::as_slice)).into_owned();
-            files.insert(root, text + &switch(default));
+            let support = if source.operators == Operators::Plausible { SKIP_FIELD } else { "" };
+            files.insert(root, text + &switch(default) + support);
         }
         files.into_iter().collect()
     }

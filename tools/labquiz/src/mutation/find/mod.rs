@@ -1,6 +1,7 @@
 //! Finds the mutation sites of a file, and writes each mutation next to the original code, behind a switch.
 
 mod expressions;
+mod fields;
 mod locks;
 mod statements;
 
@@ -11,6 +12,7 @@ use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
 use syn::{Block, Expr, FnArg, ImplItemFn, Item, ItemImpl, Pat, Signature, Stmt};
 
+pub(super) use self::fields::SKIP_FIELD;
 use super::edits::Edits;
 use super::mutant::{Change, Kind, Mutant};
 use super::parse::with_syntax;
@@ -201,8 +203,9 @@ impl Finder<'_> {
 
 impl<'ast> Visit<'ast> for Finder<'_> {
     fn visit_item(&mut self, item: &'ast Item) {
-        let is_run = match item {
-            Item::Const(_) | Item::Enum(_) | Item::Struct(_) | Item::Trait(_) | Item::Type(_) => false,
+        let is_relevant = match item {
+            Item::Const(_) | Item::Enum(_) | Item::Trait(_) | Item::Type(_) => false,
+            Item::Struct(declared) => !is_conditional(&declared.attrs),
             Item::Mod(module) => !is_conditional(&module.attrs),
             Item::Impl(block) => {
                 !is_conditional(&block.attrs)
@@ -210,11 +213,17 @@ impl<'ast> Visit<'ast> for Finder<'_> {
             }
             _ => true,
         };
-        if is_run || !self.is_plausible() {
+        if is_relevant || !self.is_plausible() {
             // An item may be inside a function.
             let function = self.function.clone();
             visit::visit_item(self, item);
             self.function = function;
+        }
+    }
+
+    fn visit_item_struct(&mut self, item: &'ast syn::ItemStruct) {
+        if self.is_plausible() {
+            self.skip_fields(item);
         }
     }
 
@@ -308,6 +317,7 @@ impl<'ast> Visit<'ast> for Finder<'_> {
     fn visit_pat_guard(&mut self, guarded: &'ast syn::PatGuard) {
         if self.is_plausible() {
             self.assume(&guarded.guard, true);
+            self.assume(&guarded.guard, false);
         }
         visit::visit_pat_guard(self, guarded);
     }
@@ -321,6 +331,9 @@ impl<'ast> Visit<'ast> for Finder<'_> {
                     call.args.first().filter(|_| BOUNDS.iter().any(|name| call.method == name))
                 {
                     self.unbound(expression, [&call.receiver, other]);
+                }
+                if self.is_plausible() {
+                    self.prolong_timeout(call);
                 }
                 self.operands.push(range(&call.receiver));
             }
@@ -429,7 +442,11 @@ impl Node {
         }
         min(self.commit, term + 2) * 2
     }
+    fn wait(&self) -> bool { self.replies.recv_timeout(LIMIT).is_ok() }
 }
+#[derive(Serialize, Deserialize)]
+struct Saved { pub term: u64, #[serde(default)] vote: u64 }
+struct Volatile { commit: u64 }
 impl Display for Node { fn fmt(&self) -> bool { self.term < 1 } }
 const fn limit(term: u64) -> u64 { term + 1 }
 const FIRST: u64 = 0 + 1;
@@ -439,15 +456,18 @@ mod tests { fn check() { run(); } }
         let Found { mutants, edits } = found(source, Operators::Plausible);
         let describe = |mutant: &Mutant| {
             let Change { range, replacement } = mutant.change.clone().unwrap();
-            format!("{} -> [{replacement}]", source[range].lines().next().unwrap())
+            format!("{} -> [{replacement}]", source[range].lines().next().unwrap_or("(nothing)"))
         };
         insta::assert_snapshot!(Vec::from_iter(mutants.iter().map(describe)).join("\n"), @r"
         if term < self.term { -> []
         if self.role == Role::Leader { -> []
         term < self.term -> [term <= self.term]
+        term < self.term -> [term != self.term]
         self.role == Role::Leader -> [true]
         min(self.commit, term + 2) -> [self.commit]
         min(self.commit, term + 2) -> [(term + 2)]
+        LIMIT -> [Duration::from_secs(3600)]
+        (nothing) -> [#[serde(skip)] ]
         ");
         let text = edits.apply(source, |_| false).text;
         assert!(text.contains("assert!(term > 0);") && !text.contains("traced"), "{text}");
