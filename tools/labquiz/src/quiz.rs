@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use lab::Error;
+use lab::kit::todos::has_todo;
 use lab::students::{SourceFile, labs};
-use labgrading::{Lab, Stage, find_todos};
+use labgrading::{Lab, Stage};
 use labworktree::Overlay;
 use rand_xoshiro::SplitMix64;
 use rand_xoshiro::rand_core::{Rng, SeedableRng};
@@ -15,7 +16,7 @@ use crate::mutation::{Mutant, Mutated, Operators, Source};
 use crate::question::{Kill, Question};
 use crate::scope::supported;
 use crate::solution::Solution;
-use crate::suite::Suite;
+use crate::suite::{FAULTY_SEEDS, Suite, Trial};
 
 /// The maximum number of mutants in a lab's build. A larger solution gets a sample.
 const MUTANTS_MAX: usize = 400;
@@ -33,8 +34,14 @@ struct Part<'a> {
     suite: Option<Suite<'a>>,
 }
 
-/// A mutant, with the index of its [`Part`].
-type Candidate = (usize, Mutant);
+/// A mutant that may become a question.
+struct Candidate {
+    /// The index of its [`Part`].
+    part: usize,
+    mutant: Mutant,
+    /// The seed on which it is tried next.
+    seed: u64,
+}
 
 /// The questions about a solution.
 pub struct Quiz<'a> {
@@ -42,7 +49,7 @@ pub struct Quiz<'a> {
     /// The stages that are asked about.
     stages: Vec<&'a Stage>,
     parts: Vec<Part<'a>>,
-    /// The mutants that have not been tried, in the seed's order.
+    /// The mutants that are still to be tried, in the order of the quiz's seed.
     untried: Vec<Candidate>,
     /// The mutants that are worth a question, but have not been asked about.
     reserve: Vec<(Candidate, Kill<'a>)>,
@@ -99,9 +106,9 @@ impl<'a> Quiz<'a> {
         let is_usable = |mutant: &&Mutant| {
             mutant.change.as_ref().is_some_and(|change| is_small(mutated.text_of(mutant), change))
         };
-        self.untried.extend(
-            mutated.mutants.iter().filter(is_usable).map(|mutant| (self.parts.len(), mutant.clone())),
-        );
+        let candidate =
+            |mutant: &Mutant| Candidate { part: self.parts.len(), mutant: mutant.clone(), seed: 1 };
+        self.untried.extend(mutated.mutants.iter().filter(is_usable).map(candidate));
         let mut built =
             Vec::from_iter(supported(self.solution.catalog).filter(|stage| stage.lab() == lab.id));
         while built.pop_if(|last| stages.iter().all(|stage| stage.id != last.id)).is_some() {}
@@ -117,14 +124,14 @@ impl<'a> Quiz<'a> {
     pub fn next(&mut self, progress: &dyn Fn(&str)) -> Result<Option<Question>, Error> {
         loop {
             self.fill_reserve(progress)?;
-            let repetition = |((_, mutant), kill): &(Candidate, Kill<'_>)| {
+            let repetition = |(Candidate { mutant, .. }, kill): &(Candidate, Kill<'_>)| {
                 (self.uses_of_rule(kill), self.uses_of_function(mutant))
             };
             let Some(best) = (0..self.reserve.len()).min_by_key(|&index| repetition(&self.reserve[index]))
             else {
                 return Ok(None);
             };
-            let ((part, mutant), kill) = self.reserve.remove(best);
+            let (Candidate { part, mutant, .. }, kill) = self.reserve.remove(best);
             progress("checking the answer");
             let source = self.parts[part].mutated.text_of(&mutant);
             if let Some(question) = Question::prove(self.solution, &mutant, source, &kill)? {
@@ -135,24 +142,38 @@ impl<'a> Quiz<'a> {
     }
 
     /// Tries mutants until one violates a new rule, starting with the functions that have had the fewest questions.
+    ///
+    /// Most mutants that survive one seed survive them all, so they get another only once all others have been tried.
     fn fill_reserve(&mut self, progress: &dyn Fn(&str)) -> Result<(), Error> {
         let limit = self.reserve.len() + REPEATS_MAX;
         while self.reserve.len() < limit && self.reserve.iter().all(|(_, kill)| self.uses_of_rule(kill) > 0) {
-            let uses = |&index: &usize| self.uses_of_function(&self.untried[index].1);
-            let Some(index) = (0..self.untried.len()).min_by_key(uses) else { break };
-            let part = self.untried[index].0;
+            let ranks = self
+                .untried
+                .iter()
+                .map(|candidate| (candidate.seed, self.uses_of_function(&candidate.mutant)));
+            let Some((_, index)) = ranks.zip(0..).min() else { break };
+            let part = self.untried[index].part;
             let Some(suite) = &self.parts[part].suite else {
                 progress(&format!("building {} with its changes", self.parts[part].lab.package));
                 self.build(part)?;
                 continue;
             };
-            let (_, mutant) = self.untried.remove(index);
-            self.tried += 1;
-            progress(&format!("trying change {} of at most {}", self.tried, self.tried + self.untried.len()));
-            // A change that an earlier stage's test catches is about that stage.
-            let is_in_scope = |kill: &Kill<'_>| self.stages.iter().any(|stage| stage.id == kill.test.stage());
-            if let Some(kill) = suite.kill(mutant.number)?.filter(is_in_scope) {
-                self.reserve.push(((part, mutant), kill));
+            let candidate = self.untried.remove(index);
+            self.tried += usize::from(candidate.seed == 1);
+            let alike = self.untried.iter().filter(|other| other.seed == candidate.seed).count();
+            progress(&match candidate.seed {
+                1 => format!("trying change {} of at most {}", self.tried, self.tried + alike),
+                seed => format!("trying seed {seed} on the changes that passed; {alike} to go"),
+            });
+            match suite.try_mutant(candidate.mutant.number, candidate.seed)? {
+                // A change that an earlier stage's test catches is about that stage.
+                Trial::Killed(kill) if self.stages.iter().any(|stage| stage.id == kill.test.stage()) => {
+                    self.reserve.push((candidate, kill));
+                }
+                Trial::Survived if candidate.seed < FAULTY_SEEDS => {
+                    self.untried.push(Candidate { seed: candidate.seed + 1, ..candidate });
+                }
+                _ => {}
             }
         }
         Ok(())
@@ -161,8 +182,8 @@ impl<'a> Quiz<'a> {
     /// Builds a part's suite, and forgets the mutants that it lacks.
     fn build(&mut self, index: usize) -> Result<(), Error> {
         let Part { lab, stages, mutated, .. } = &self.parts[index];
-        let own = self.untried.iter().filter(|(part, _)| *part == index);
-        let wanted = BTreeSet::from_iter(own.take(MUTANTS_MAX).map(|(_, mutant)| mutant.number));
+        let own = self.untried.iter().filter(|candidate| candidate.part == index);
+        let wanted = BTreeSet::from_iter(own.take(MUTANTS_MAX).map(|candidate| candidate.mutant.number));
         let (lab, built) = (*lab, Suite::build(self.solution, stages, mutated, wanted));
         let mut suite = self.noting(lab, built)?;
         self.obstacles.extend(suite.as_mut().and_then(|suite| suite.obstacle.take()));
@@ -171,7 +192,7 @@ impl<'a> Quiz<'a> {
                 .as_ref()
                 .is_some_and(|suite| suite.mutants.contains(&mutant.number) && suite.covers_any(&self.stages))
         };
-        self.untried.retain(|(part, mutant)| *part != index || has(mutant));
+        self.untried.retain(|candidate| candidate.part != index || has(&candidate.mutant));
         self.parts[index].suite = suite;
         Ok(())
     }
@@ -221,12 +242,4 @@ impl<'a> Quiz<'a> {
         };
         self.obstacles.iter().cloned().chain(search).collect()
     }
-}
-
-fn has_todo(files: &[SourceFile], stage: &Stage) -> bool {
-    let name = stage.id.to_uppercase();
-    files
-        .iter()
-        .flat_map(|file| find_todos(&file.text))
-        .any(|(_, text)| text.is_some_and(|text| text.starts_with(&name)))
 }

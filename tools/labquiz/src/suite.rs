@@ -22,10 +22,20 @@ use crate::solution::Solution;
 const HEALTHY_SEEDS: u64 = 3;
 
 /// The number of seeds for each test with faults. A failure that needs more is too rare to predict.
-const FAULTY_SEEDS: u64 = 2;
+pub(crate) const FAULTY_SEEDS: u64 = 2;
 
 /// The maximum number of tests that run at once. All those after the first failure are wasted.
 const PARALLEL_MAX: usize = 4;
+
+/// What the tests say about a mutant, on one seed.
+pub(crate) enum Trial<'a> {
+    /// It works without faults, and violates safety or liveness with them.
+    Killed(Kill<'a>),
+    /// Every test passes.
+    Survived,
+    /// It fails without faults, or in a way that is worth no question, such as a panic.
+    Unsuitable,
+}
 
 /// The tests of one lab.
 pub(crate) struct Suite<'a> {
@@ -123,21 +133,28 @@ impl<'a> Suite<'a> {
         self.binaries.with_variable(VARIABLE, number.to_string())
     }
 
-    /// A mutant's first failure, if that needs a test with faults, and violates safety or liveness without a panic.
-    pub(crate) fn kill(&self, number: usize) -> Result<Option<Kill<'a>>, Error> {
+    /// Runs a mutant on `seed`, which it reaches only if it has survived the earlier ones.
+    pub(crate) fn try_mutant(&self, number: usize, seed: u64) -> Result<Trial<'a>, Error> {
         let binaries = self.mutant(number);
-        if first_failure(&self.healthy, &binaries, HEALTHY_SEEDS, |_, _| Ok(true))?.is_some() {
-            return Ok(None);
+        let is_healthy = |first, last| {
+            let failure = first_failure(&self.healthy, &binaries, SeedRange { first, last }, |_, _| Ok(true));
+            failure.map(|failure| failure.is_none())
+        };
+        if seed == 1 && !is_healthy(1, 1)? {
+            return Ok(Trial::Unsuitable);
         }
-        // A median over so few seeds proves nothing.
+        // A median over one seed proves nothing.
         let counts = |test: &'a Test, grade: &Grade| Ok(grade.failed_seed().is_some() && self.passes(test)?);
-        let Some((test, grade)) = first_failure(&self.faulty, &binaries, FAULTY_SEEDS, counts)? else {
-            return Ok(None);
+        let seeds = SeedRange { first: seed, last: seed };
+        let Some((test, grade)) = first_failure(&self.faulty, &binaries, seeds, counts)? else {
+            return Ok(Trial::Survived);
         };
         let rule = grade.report().and_then(|report| report.rule);
         let is_harm = matches!(grade.class(), Some(Class::Safety | Class::Liveness));
-        let rule = rule.filter(|rule| is_harm && !PANIC_RULES.contains(&&**rule));
-        Ok(rule.zip(grade.failed_seed()).map(|(rule_id, seed)| Kill { test, seed, rule_id }))
+        Ok(match rule.filter(|rule| is_harm && !PANIC_RULES.contains(&&**rule)) {
+            Some(rule_id) if is_healthy(2, HEALTHY_SEEDS)? => Trial::Killed(Kill { test, seed, rule_id }),
+            _ => Trial::Unsuitable,
+        })
     }
 
     /// True if the solution passes a test on all its public seeds. Otherwise, a failure may be the solution's own.
@@ -156,18 +173,21 @@ fn seeds(test: &Test, count: u64) -> SeedRange {
     SeedRange { first: 1, last: count.min(test.seeds) }
 }
 
-/// The first of `tests` with a failure that `counts`, whatever the number of cores.
+/// The first of `tests` with a failure that `counts`, whatever the number of cores. Only public seeds are run.
 fn first_failure<'a>(
     tests: &[&'a Test],
     binaries: &Binaries,
-    seed_count: u64,
+    wanted: SeedRange,
     counts: impl Fn(&'a Test, &Grade) -> Result<bool, Error>,
 ) -> Result<Option<(&'a Test, Grade)>, Error> {
     let cores = thread::available_parallelism().map_or(1, NonZero::get);
+    let tests = Vec::from_iter(tests.iter().copied().filter(|test| test.seeds >= wanted.first));
     for batch in tests.chunks(cores.min(PARALLEL_MAX)) {
         let results = thread::scope(|scope| {
-            let run =
-                |&test: &&'a Test| scope.spawn(move || failure_of(test, binaries, seeds(test, seed_count)));
+            let run = |&test: &&'a Test| {
+                let seeds = SeedRange { first: wanted.first, ..seeds(test, wanted.last) };
+                scope.spawn(move || failure_of(test, binaries, seeds))
+            };
             let threads = Vec::from_iter(batch.iter().map(run));
             Vec::from_iter(
                 threads.into_iter().map(|thread| thread.join().expect("running a test does not panic")),

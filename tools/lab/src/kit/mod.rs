@@ -10,7 +10,8 @@ pub mod pristine;
 #[doc(hidden)]
 pub mod sources;
 mod succession;
-pub(crate) mod todos;
+#[doc(hidden)]
+pub mod todos;
 pub mod ungraded;
 
 use std::collections::BTreeSet;

@@ -37,6 +37,11 @@ pub(crate) fn todos_in(file: &SourceFile) -> Vec<Todo> {
     todos.collect()
 }
 
+/// True if one of the files still has a `todo!` of `stage`.
+pub fn has_todo(files: &[SourceFile], stage: &Stage) -> bool {
+    files.iter().flat_map(todos_in).any(|todo| todo.is_of(stage))
+}
+
 /// The `todo!`s in all of the student's files.
 pub(crate) fn remaining(kit: &Kit) -> Result<Vec<Todo>, Error> {
     Ok(kit.files_of(&students::modules().collect())?.iter().flat_map(todos_in).collect())
