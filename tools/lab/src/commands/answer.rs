@@ -11,7 +11,7 @@ use crate::kit::answers::{ARCHIVE, Answer, Answers, Task};
 use crate::kit::identity::{Course, IDENTITY, Identity};
 use crate::kit::{Code, Kit};
 use crate::lint::items;
-use crate::run::next_step::Work;
+use crate::run::next_step::{Work, responsible_task};
 use crate::run::saved_grades;
 use crate::show;
 use crate::terminal::{self, put};
@@ -88,7 +88,7 @@ fn named_task(catalog: &Catalog, name: &str) -> Result<Option<Task>, Error> {
     }
 }
 
-/// The task of the test that the student should work on next.
+/// The task that the student should work on next, if the grades tell.
 fn current_task(catalog: &Catalog, kit: &Kit, answers: &Answers) -> Result<Task, Error> {
     let last = saved_grades::read(kit)?;
     let Some(test) = Work::read(catalog, kit, &last, &[Code::STUDENT])?.test() else {
@@ -97,8 +97,17 @@ fn current_task(catalog: &Catalog, kit: &Kit, answers: &Answers) -> Result<Task,
                 .into(),
         ));
     };
-    tasks_of(answers, test.stage())?;
-    task_of(test)
+    let stage = test.stage();
+    tasks_of(answers, stage)?;
+    let task = task_of(test)?;
+    responsible_task(catalog, &last, test).map(|_| task).ok_or_else(|| {
+        Error::Usage(format!(
+            "{} fails, but the cause may be in the code of any task\n\
+             To see a task's answer, add its number: cargo lab answer {stage} TASK\n\
+             To compare the whole stage with the model solution: cargo lab answer {stage}",
+            test.id
+        ))
+    })
 }
 
 fn task_of(test: &Test) -> Result<Task, Error> {

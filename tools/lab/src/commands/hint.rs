@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use labgrading::{Catalog, Evidence, HintLevels, Hints, Test};
+use labgrading::{Catalog, HintLevels, Hints, Test};
 
 use crate::error::Error;
 use crate::kit::{Code, Kit, answers, hints};
-use crate::run::next_step::{Work, choose, is_failure, teaches};
+use crate::run::next_step::{Work, choose, failure, responsible_task, starts_task, teaches};
 use crate::run::saved_grades::{self, SavedGrade, SavedGrades, read_note, write_note};
 use crate::run::{compile_error, traces};
 use crate::students::up_to_lab;
@@ -110,9 +110,7 @@ pub(super) fn next(
         };
     }
     if is_exhausted {
-        // A failure for another rule, such as a panic, may come from the code of any task.
-        let task = test.task.filter(|_| failure.is_none_or(|failure| teaches(test, failure)));
-        rest += &offer_answer(kit, test.stage(), task);
+        rest += &offer_answer(kit, test.stage(), responsible_task(catalog, last, test));
     }
     Ok(text + &fitted(&rest, width))
 }
@@ -139,11 +137,6 @@ fn find<'a>(catalog: &'a Catalog, last: &SavedGrades, name: &str) -> Option<Requ
         .or_else(|| catalog.tests.iter().find(is_of_task).map(Request::Task))
         .or_else(|| choose(catalog, last, of_stage()).map(Request::Obstacle))
         .or_else(|| of_stage().next().map(Request::Test))
-}
-
-/// The test's last grade, if it ran and failed because of a bug.
-fn failure<'a>(last: &'a SavedGrades, test: &Test) -> Option<&'a SavedGrade> {
-    last.tests.get(&test.id).filter(|grade| grade.class.is_some_and(is_failure) && !grade.is_skipped)
 }
 
 /// The failure, and the usual causes of a violation of its rule, if it has any.
@@ -186,12 +179,7 @@ fn select(
         let subject = format!("a {}", name.replace('_', " "));
         return (Some(Topic { subject, levels: levels.clone(), is_task: false }), String::new());
     }
-    // A task without a `todo!` of its own starts with a timeout on whatever its checkpoints need first.
-    let is_started =
-        catalog.tests_of(test.stage()).any(|other| other.task >= test.task && last.has_passed(&other.id));
-    if let Some(task) =
-        of_task(hints, test).filter(|_| failure.evidence == Some(Evidence::Silence) && !is_started)
-    {
+    if let Some(task) = of_task(hints, test).filter(|_| starts_task(catalog, last, test, failure)) {
         return (Some(task), String::new());
     }
     let Some(teacher) = teacher(catalog, hints, last, test, rule) else { return (None, String::new()) };

@@ -11,6 +11,8 @@
 
 use std::fmt::{self, Display};
 
+use labtrace::report::indentation;
+
 /// The prefix of a directive.
 const DIRECTIVE: &str = "//@";
 
@@ -161,10 +163,6 @@ fn statement_length(lines: &[Line]) -> usize {
         indentation(text) > depth || (indentation(text) == depth && is_closing(text))
     });
     inside.last().map_or(first, |(index, _)| index) + 1
-}
-
-fn indentation(text: &str) -> usize {
-    text.len() - text.trim_start().len()
 }
 
 fn is_closing(text: &str) -> bool {

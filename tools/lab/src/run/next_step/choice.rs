@@ -56,6 +56,25 @@ pub(crate) fn teaches(test: &Test, grade: &SavedGrade) -> bool {
     }
 }
 
+/// The task whose code keeps `test` from passing. `None` if the cause may be in any task, as that of a panic may.
+pub(crate) fn responsible_task(catalog: &Catalog, saved: &SavedGrades, test: &Test) -> Option<u32> {
+    let is_own = |grade| teaches(test, grade) || starts_task(catalog, saved, test, grade);
+    test.task.filter(|_| failure(saved, test).is_none_or(is_own))
+}
+
+/// True if a failure shows only that the task of `test` has not been started. A task without a `todo!` of its own starts
+/// with a timeout on whatever its checkpoints need first.
+pub(crate) fn starts_task(catalog: &Catalog, saved: &SavedGrades, test: &Test, grade: &SavedGrade) -> bool {
+    let is_started =
+        catalog.tests_of(test.stage()).any(|other| other.task >= test.task && saved.has_passed(&other.id));
+    grade.evidence == Some(Evidence::Silence) && !is_general(grade) && !is_started
+}
+
+/// The test's last grade, if it ran and failed because of a bug.
+pub(crate) fn failure<'a>(saved: &'a SavedGrades, test: &Test) -> Option<&'a SavedGrade> {
+    result(saved, test).filter(|grade| grade.class.is_some_and(is_failure))
+}
+
 /// True if the class indicates a bug in the servers.
 pub(crate) fn is_failure(class: Class) -> bool {
     !matches!(class, Class::NotStarted | Class::NotJudged)
@@ -178,6 +197,27 @@ mod tests {
             chosen(1, &[("silent_follower", skipped), ("applies_in_order", hung)]),
             "applies_in_order"
         );
+    }
+
+    #[test]
+    fn a_task_is_responsible_only_for_its_own_failures() {
+        let catalog = sample_catalog();
+        let test = catalog.test("2b::refused_votes_keep_timer").unwrap();
+        let task = |grade: SavedGrade, passed: &[&str]| {
+            let mut saved = SavedGrades::default();
+            saved.tests.extend(passed.iter().map(|&id| (id.into(), SavedGrade::default())));
+            saved.tests.insert(test.id.clone(), grade);
+            responsible_task(&catalog, &saved, test)
+        };
+        let own = &hints().unwrap().rules_of(test).unwrap()[0];
+        let timeout = || SavedGrade::violating("AGREEMENT", Silence);
+        assert!(test.task.is_some());
+        assert_eq!(task(todo(), &[]), test.task);
+        assert_eq!(task(SavedGrade::violating(own, Act), &["2b::resends"]), test.task);
+        assert_eq!(task(timeout(), &[]), test.task);
+        assert_eq!(task(timeout(), &["2b::resends"]), None, "a later task has been started");
+        assert_eq!(task(SavedGrade::violating("NO_PANIC", Line), &[]), None);
+        assert_eq!(task(SavedGrade::violating("UP_TO_DATE_VOTE", Act), &[]), None);
     }
 
     #[test]

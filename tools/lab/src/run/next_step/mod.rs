@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use labgrading::{Catalog, Class, Lab, Stage, Test};
 
-pub(crate) use self::choice::{choose, is_failure, teaches};
+pub(crate) use self::choice::{choose, failure, is_failure, responsible_task, starts_task, teaches};
 use crate::error::Error;
 use crate::kit::todos::{self, Todo, was_shipped_complete};
 use crate::kit::{Code, Kit, answers};
