@@ -113,11 +113,6 @@ impl WorkTree {
         for path in self.original.keys() {
             copy_with_time(&kit.root().join(path), &self.copy.root().join(path))?;
         }
-        // Test programs and object files are large, and depend on the code that will be overlaid.
-        let is_reusable = |file: &Path| {
-            let is_program = file.extension().is_none_or(|extension| extension == "exe" || extension == "o");
-            !is_program || file.parent().is_some_and(|folder| folder != built && !folder.ends_with("deps"))
-        };
         let draft = self.copy.target().with_extension("partial");
         copy_with_times(&built, &draft.join("debug"), is_reusable)?;
         fs::rename(&draft, self.copy.target())
@@ -308,6 +303,20 @@ fn remove_unwanted(root: &Path, wanted: &BTreeMap<&Path, &[u8]>) -> Result<(), E
         }
     }
     Ok(())
+}
+
+/// False for programs and object files, which are large and depend on the code that will be overlaid. Their folders
+/// differ between versions of cargo.
+fn is_reusable(file: &Path) -> bool {
+    let name = file.file_name().unwrap_or_default().to_string_lossy().replace('-', "_");
+    let is_program = match file.extension() {
+        Some(extension) => extension == "exe" || extension == "o",
+        #[cfg(unix)]
+        None => file.metadata().is_ok_and(|data| std::os::unix::fs::MetadataExt::mode(&data) & 0o100 != 0),
+        #[cfg(not(unix))]
+        None => false,
+    };
+    !is_program || name.starts_with("build_script_")
 }
 
 #[cfg(test)]
