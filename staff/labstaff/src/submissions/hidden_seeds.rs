@@ -44,7 +44,7 @@ impl Derivation {
 }
 
 /// The secret from which hidden seeds are derived.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Secret {
     text: String,
     derivation: Derivation,

@@ -38,7 +38,7 @@ const QUESTIONS: usize = 3;
 const LABEL: &str = "raftlab interview\0";
 
 /// What a student's sheet was written from, stored next to the key so that a later run can resume.
-#[derive(Debug, Default, Deserialize, Serialize)]
+#[derive(Debug, Deserialize, Serialize)]
 struct Record {
     /// A hash of the submission, the kit, the stages and the secret.
     input: String,
@@ -77,16 +77,15 @@ pub(super) fn run(
     let students = Students::at(catalog, path, stage, arguments)?;
     let out = arguments.out.clone().unwrap_or_else(|| kit.target().join("lab").join("interviews"));
     students.check_output(&out)?;
-    let secret = || Secret::of(&out, students.secret.as_deref(), Derivation::HmacSha256);
+    let secret = Secret::of(&out, students.secret.as_deref(), Derivation::HmacSha256)?;
     let tree = WorkTree::of(kit, &left_out(kit, &students, &out)?)?;
     let mut tests = Vec::from_iter(&catalog.tests);
     let hidden = hidden_tests::among(kit, &tests);
     tests.retain(|test| !hidden.contains(&test.id));
     let is_asked = |test: &&Test| students.stages.iter().any(|stage| stage.id == test.stage());
     let (built, plan) = (tests.iter().copied().filter(is_asked).collect(), Plan::default());
-    let grader = Grader::new(catalog, tree, built, students.code, &plan, secret()?, &[]);
-    let mut writer =
-        Writer { catalog, students: &students, grader, tests, secret: secret()?, out: Folder::new(&out) };
+    let grader = Grader::new(catalog, tree, built, students.code, &plan, secret.clone(), &[]);
+    let mut writer = Writer { catalog, students: &students, grader, tests, secret, out: Folder::new(&out) };
 
     let (count, mut complete) = (students.submissions.len(), 0);
     for (done, name) in students.submissions.keys().enumerate() {
@@ -155,20 +154,20 @@ impl Writer<'_> {
         {
             return Ok((record, true));
         }
-        if submission.is_ok() {
-            self.grader.prepare()?;
-        }
-        let (questions, reasons) =
-            match submission.map(|submission| self.questions(name, &submission, position)) {
-                Ok(Ok(found)) => found,
-                Ok(Err(Error::Kit(why))) => {
-                    // The next run tries again.
-                    input.clear();
-                    (Vec::new(), vec![format!("the kit failed on this submission: {why}")])
+        let (questions, reasons) = match submission {
+            Ok(submission) => {
+                self.grader.prepare()?;
+                match self.questions(name, &submission, position) {
+                    Err(Error::Kit(why)) => {
+                        // The next run tries again.
+                        input.clear();
+                        (Vec::new(), vec![format!("the kit failed on this submission: {why}")])
+                    }
+                    found => found?,
                 }
-                Ok(Err(error)) => return Err(error),
-                Err(why) => (Vec::new(), vec![why]),
-            };
+            }
+            Err(why) => (Vec::new(), vec![why]),
+        };
         // The record goes first and comes back last, so that it never describes other pages.
         self.out.remove(&files.record)?;
         match questions.is_empty() {
