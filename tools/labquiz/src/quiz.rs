@@ -204,11 +204,8 @@ impl<'a> Quiz<'a> {
             Err(error @ (Error::Kit(_) | Error::Interrupted(_))) => return Err(error),
             Err(Error::DoesNotCompile { package, .. }) => format!("{package} does not compile"),
             Err(Error::Refused(findings)) => {
-                format!(
-                    "lab {} uses code that is not allowed:\n{}",
-                    lab.id,
-                    lab::lint::describe(&findings).trim_end()
-                )
+                let first = findings.first().map(|finding| format!(":\n{finding}")).unwrap_or_default();
+                format!("lab {} uses code that is not allowed{first}", lab.id)
             }
             Err(
                 Error::CompilerEnded { text, .. }
