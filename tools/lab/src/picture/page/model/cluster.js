@@ -114,7 +114,8 @@ class Cluster {
     if (own && index <= applied) return own.command;
     // The kit's log is keyed by index. A student's own list may start with a sentinel, so it is counted from its end.
     const key = entries?.text === "[]" ? entries.elements.size - 1 - (last - index) : index;
-    const watched = entries?.elements.get(String(key))?.text.match(/^[^"]*[^.]"(.*)"/)?.[1];
+    // Of several strings, such as a key and a value, none is the command.
+    const watched = entries?.elements.get(String(key))?.text.match(/^[^"]*[^."]"((?:[^"\\]|\\.)*)"[^"]*$/)?.[1];
     return watched ?? this.commands.get(this.keyOf(node, index, log[index - covered - 1])) ?? "";
   }
 }
