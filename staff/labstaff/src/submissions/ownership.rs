@@ -116,7 +116,10 @@ fn adopt(out: &Folder, name: &str, is_ours: impl FnOnce(&[u8]) -> bool) -> Resul
 /// True for a result, a summary or a generated secret, whatever its name.
 pub(crate) fn is_confidential(content: &[u8]) -> bool {
     let has_schema = |json: Value| json["schema"] == SUMMARY_SCHEMA || json["schema"] == details::SCHEMA;
-    is_generated_secret(content) || serde_json::from_slice(content).is_ok_and(has_schema)
+    // A kit has megabytes of other JSON, which takes long to parse.
+    let has_key = || str::from_utf8(content).is_ok_and(|text| text.contains("\"schema\""));
+    let may_be_result = content.trim_ascii_start().starts_with(b"{") && has_key();
+    is_generated_secret(content) || (may_be_result && serde_json::from_slice(content).is_ok_and(has_schema))
 }
 
 /// True for a line with a token from `lab::os::nonce`.

@@ -3,18 +3,20 @@
 //!
 //! The check parses the stage's files, which takes far less time than building them.
 
+use std::collections::BTreeSet;
+
 use labgrading::{Catalog, Stage, Test};
 use labrelease::Files;
 use syn::{Item, UseTree};
 
 /// Checks the tests of every stage in `catalog` against a kit's files.
 pub(super) fn check(catalog: &Catalog, files: &Files) -> Result<(), String> {
-    let mut missing = String::new();
+    let (mut missing, functions) = (String::new(), functions_in(files));
     for stage in &catalog.stages {
         let (root, rules) = modules_of(stage, files)?;
         for test in catalog.tests_of(&stage.id) {
             let module = if test.is_checkpoint { &rules } else { &root };
-            if !module.may_define(test.function(), files) {
+            if !module.may_define(test.function(), &functions) {
                 missing += &format!("\n  {}: no `fn {}` in {}", test.id, test.function(), module.file);
             }
         }
@@ -23,6 +25,16 @@ pub(super) fn check(catalog: &Catalog, files: &Files) -> Result<(), String> {
         true => Ok(()),
         false => Err(format!("tests/catalog.toml lists tests that do not exist:{missing}")),
     }
+}
+
+/// The names of all functions in the kit's Rust files.
+fn functions_in(files: &Files) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for (_, content) in files.iter().filter(|(path, _)| path.ends_with(".rs")) {
+        let text = String::from_utf8_lossy(content);
+        names.extend(text.split("fn ").skip(1).filter_map(|rest| Some(rest.split_once('(')?.0.to_owned())));
+    }
+    names
 }
 
 /// The tests that only the staff's catalogue lists.
@@ -117,15 +129,12 @@ impl Module {
         Ok(Module { file: file.clone(), items })
     }
 
-    /// False if the module certainly has no function `name`. Globs and macros are not expanded: a glob counts if any
-    /// file of the kit has such a function, and a macro if its arguments contain the name.
-    fn may_define(&self, name: &str, files: &Files) -> bool {
-        let signature = format!("fn {name}(");
-        let is_anywhere =
-            || files.values().any(|content| String::from_utf8_lossy(content).contains(&signature));
+    /// False if the module certainly has no function `name`. Globs and macros are not expanded: a glob counts if the
+    /// kit's `functions` include the name, and a macro if its arguments contain the name.
+    fn may_define(&self, name: &str, functions: &BTreeSet<String>) -> bool {
         self.items.iter().any(|item| match item {
             Item::Fn(function) => function.sig.ident == name,
-            Item::Use(import) => imports(&import.tree, name, &is_anywhere),
+            Item::Use(import) => imports(&import.tree, name, functions.contains(name)),
             Item::Macro(call) => {
                 let tokens = call.mac.tokens.to_string();
                 tokens
@@ -137,12 +146,12 @@ impl Module {
     }
 }
 
-fn imports(tree: &UseTree, name: &str, is_in_glob: &dyn Fn() -> bool) -> bool {
+fn imports(tree: &UseTree, name: &str, is_in_glob: bool) -> bool {
     match tree {
         UseTree::Path(path) => imports(&path.tree, name, is_in_glob),
         UseTree::Name(import) => import.ident == name,
         UseTree::Rename(import) => import.rename == name,
-        UseTree::Glob(_) => is_in_glob(),
+        UseTree::Glob(_) => is_in_glob,
         UseTree::Group(group) => group.items.iter().any(|tree| imports(tree, name, is_in_glob)),
     }
 }
