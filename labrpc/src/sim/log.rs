@@ -11,9 +11,7 @@ use tracing::span::{Attributes, Id, Record};
 use tracing::subscriber::{self, DefaultGuard};
 use tracing::{Metadata, Subscriber};
 
-#[cfg(target_os = "linux")]
-use super::Sim;
-use super::here;
+use super::{Sim, here};
 use crate::record::What;
 
 /// Writes this OS thread's `tracing` events to the trace until the guard is dropped.
@@ -21,9 +19,9 @@ pub(super) fn listen() -> DefaultGuard {
     subscriber::set_default(Listener)
 }
 
-#[cfg(target_os = "linux")]
 impl Sim {
     /// Writes a simulated thread's printed output to the trace. Returns false if the run is not being recorded.
+    #[cfg(target_os = "linux")]
     pub(crate) fn print(&self, bytes: &[u8]) -> bool {
         if !self.record.is_recording() {
             return false;
