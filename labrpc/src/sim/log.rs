@@ -5,17 +5,22 @@
 //! the terminal.
 
 use std::fmt::{Debug, Write as _};
+use std::sync::OnceLock;
 
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
-use tracing::subscriber::{self, DefaultGuard};
-use tracing::{Metadata, Subscriber};
+use tracing::subscriber::{self, DefaultGuard, NoSubscriber};
+use tracing::{Dispatch, Metadata, Subscriber};
 
 use super::{Sim, here};
 use crate::record::What;
 
 /// Writes this OS thread's `tracing` events to the trace until the guard is dropped.
 pub(super) fn listen() -> DefaultGuard {
+    // While a process has only one subscriber, `tracing` lets the first OS thread that reaches an event decide for all
+    // threads whether it is enabled. A second one makes it ask each thread.
+    static SECOND: OnceLock<Dispatch> = OnceLock::new();
+    SECOND.get_or_init(|| Dispatch::new(NoSubscriber::new()));
     subscriber::set_default(Listener)
 }
 
@@ -88,5 +93,16 @@ impl Visit for Line {
 
     fn record_str(&mut self, field: &Field, value: &str) {
         self.record_debug(field, &format_args!("{value}"));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_thread_that_is_not_recorded_does_not_disable_an_event() {
+        let is_enabled = || tracing::event_enabled!(tracing::Level::INFO);
+        let _guard = super::listen();
+        assert!(!std::thread::spawn(is_enabled).join().unwrap());
+        assert!(is_enabled());
     }
 }
