@@ -41,8 +41,7 @@ pub(crate) fn choose<'a>(
         let grade = result(saved, test);
         let relevance = grade.map_or(Relevance::NotRun, |grade| relevance(test, grade, started));
         let evidence = grade.filter(|_| relevance != Relevance::Unwritten).and_then(|grade| grade.evidence);
-        let has_failed = grade.is_some_and(|grade| grade.class.is_some_and(is_failure));
-        (relevance, evidence, task_of(test), !has_failed)
+        (relevance, evidence, task_of(test), failure(saved, test).is_none())
     })
 }
 
