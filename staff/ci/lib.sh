@@ -10,7 +10,7 @@ tools=$target/tools
 work=$(mktemp -d)
 lab=
 # The last release, which this checkout must stay compatible with.
-release=dcfeccf8
+release=97f93202
 
 clean_up() {
     # shellcheck disable=SC2046

@@ -6,9 +6,10 @@ use std::path::{MAIN_SEPARATOR, Path};
 
 use insta::assert_snapshot;
 use labgrading::Catalog;
+use laboutput::{Folder, Kind};
 use serde_json::Value;
 
-use crate::support::{code, copy_folder, hand_in, lab, path, read, workspace};
+use crate::support::{code, copy_folder, hand_in, lab, listing, path, read, workspace};
 
 /// Runs a command that must succeed, and returns its output.
 fn said(arguments: &[&str]) -> String {
@@ -53,6 +54,38 @@ fn a_trace_file_with_executed_lines_shows_them() {
     for part in ["thread 'RequestVote handler'", "observe_term, labraft/src/raft/mod.rs 275 276 277 278"] {
         assert!(words.contains(part), "{text}");
     }
+}
+
+/// The file is from commit 97f93202.
+#[test]
+fn a_trace_file_with_values_shows_them() {
+    let output = lab(&["trace", path(&workspace().join("staff/released/values.trace")), "--path"]);
+    let text = String::from_utf8_lossy(&output.stdout);
+    for part in ["request_vote(args = RequestVote(term 10, for S2", "vote_granted = true"] {
+        assert!(text.contains(part), "{text}");
+    }
+}
+
+/// The files are from commit 97f93202.
+#[test]
+fn signed_and_listed_outputs_are_replaced_without_a_backup() {
+    let (released, copy) =
+        (workspace().join("staff/released"), tempfile::tempdir().expect("a folder can be created"));
+    copy_folder(&released.join("signed"), copy.path());
+    fs::copy(released.join("values.trace"), copy.path().join("values.trace")).expect("it can be copied");
+    let before = listing(copy.path());
+    for (name, kind) in [
+        ("values.trace", Kind::Trace),
+        ("diagram.svg", Kind::Diagram),
+        ("counterexample.scenario", Kind::Scenario),
+        ("submission.tar.gz", Kind::Submission),
+    ] {
+        laboutput::write(&copy.path().join(name), kind, b"new").expect("it can be written");
+    }
+    Folder::new(&copy.path().join("folder"))
+        .write("F14-2a-vote_table.trace", "new")
+        .expect("it can be written");
+    assert_eq!(listing(copy.path()), before);
 }
 
 #[test]
