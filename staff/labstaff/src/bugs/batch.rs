@@ -63,23 +63,7 @@ pub(crate) fn run(
     options: &Options,
     resume: bool,
 ) -> Result<bool, Error> {
-    let mut subjects: Vec<&Subject> = selection.subjects.iter().collect();
-    if options.stages.is_some() {
-        let is_step = |subject: &Subject| matches!(subject, Subject::Step(_));
-        let is_named = |step: &Subject| selection.has_name(&step.id()) || selection.has_name(step.group());
-        if subjects.iter().all(|subject| is_step(subject))
-            || subjects.iter().any(|one| is_step(one) && is_named(one))
-        {
-            return Err(Error::Usage("a step specifies its own stage; omit --stage".into()));
-        }
-        subjects.retain(|subject| !is_step(subject));
-    }
-    if options.reports_only {
-        subjects.retain(|subject| matches!(subject, Subject::Bug(bug) if bug.report.is_some()));
-        if subjects.is_empty() {
-            return Err(Error::Usage("none of these is a bug with a `report` header".into()));
-        }
-    }
+    let subjects = applicable(selection, options)?;
     let tree = WorkTree::of(kit, &[])?;
     let batch = Batch {
         grader: Grader { catalog, kit, selection, options, recorded: table::recorded_tests(kit) },
@@ -118,6 +102,33 @@ pub(crate) fn run(
         put(format_args!("{} of {} ok{list}\n", results.len() - failed.len(), results.len()));
     }
     Ok(failed.is_empty())
+}
+
+/// The selected subjects to which the options apply.
+fn applicable<'a>(selection: &'a Selection, options: &Options) -> Result<Vec<&'a Subject>, Error> {
+    let mut subjects: Vec<&Subject> = selection.subjects.iter().collect();
+    if options.stages.is_some() {
+        let is_step = |subject: &Subject| matches!(subject, Subject::Step(_));
+        let is_named = |step: &Subject| selection.has_name(&step.id()) || selection.has_name(step.group());
+        if subjects.iter().all(|subject| is_step(subject))
+            || subjects.iter().any(|one| is_step(one) && is_named(one))
+        {
+            return Err(Error::Usage("a step specifies its own stage; omit --stage".into()));
+        }
+        subjects.retain(|subject| !is_step(subject));
+    }
+    if options.rewrite {
+        subjects.retain(|subject| {
+            matches!(subject, Subject::Bug(bug) if bug.golden.is_some() || selection.has_name(&bug.id))
+        });
+    }
+    if options.reports_only || options.rewrite {
+        subjects.retain(|subject| matches!(subject, Subject::Bug(bug) if bug.report.is_some()));
+        if subjects.is_empty() {
+            return Err(Error::Usage("none of these is a bug with a `report` header".into()));
+        }
+    }
+    Ok(subjects)
 }
 
 impl Batch<'_> {

@@ -1,8 +1,6 @@
 //! Checks the failure reports of the known bugs for flaws, and measures their length and cost.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::path::{Path, PathBuf};
 
 use lab::Error;
 use lab::build::Binaries;
@@ -12,11 +10,12 @@ use lab::run::runner;
 use lab::terminal::put;
 use labgrading::{SeedRange, Usage};
 use labtrace::TraceFile;
-use labtrace::report::{Row, SectionKind, source_lines};
+use labtrace::report::{Layout, Row, SectionKind};
 
 use super::builder::Builder;
-use super::collection::{Bug, design_folder};
+use super::collection::Bug;
 use super::detection::Failure;
+use super::golden;
 use super::outcome::Measurement;
 use crate::stderr::say;
 
@@ -31,25 +30,22 @@ impl Measurement {
         binaries: &Binaries,
         caught: &Failure,
     ) -> Result<Result<Measurement, String>, Error> {
-        let chosen = bug.shows.as_ref().or(bug.omits.as_ref()).and(bug.report.as_ref());
+        let chosen = bug.report.as_ref().filter(|_| bug.has_pinned_report());
         let id = chosen.unwrap_or(&caught.test);
         let test = builder.catalog.test(id).ok_or_else(|| builder.catalog.unknown(id))?;
         let seeds = SeedRange { first: 1, last: if chosen.is_some() { bug.seeds } else { caught.seeds } };
         let Some(grade) = runner::failure_of(test, &binaries.with_variable(Usage::VARIABLE, "1"), seeds)?
         else {
-            return Ok(Err("  the test passed when it was repeated\n".into()));
+            return Ok(Err(format!("  {id} passes, so it has no report\n")));
         };
         let mut sections = grade.report().unwrap_or_default();
-        let mut is_patched = false;
-        for excerpt in sections.excerpts() {
-            // A bundle compiles copies, whose hashes the trace lacks.
-            excerpt.file = builder.with_original_paths(&excerpt.file);
-            let (original, patched) = versions(bug, builder, &excerpt.file)?;
-            excerpt.source = source_lines(&patched);
-            is_patched |=
-                patched_lines(&original, &patched).any(|line| excerpt.shown_lines().contains(&line));
-        }
-        let report = builder.with_original_paths(&sections.to_string());
+        let report = builder.render(&mut sections, Layout::File);
+        let unpatched = bug.unpatched(builder.kit)?;
+        let is_patched = sections.excerpts().any(|excerpt| {
+            let [before, after] =
+                [&unpatched, builder.overlay].map(|files| builder.source(files, &excerpt.file));
+            patched_lines(&before, &after).any(|line| excerpt.shown_lines().contains(&line))
+        });
         let flaw = match grade.trace().map(|trace| trace.open()) {
             _ if grade.class() != Some(caught.class) => Some("its class has changed".into()),
             Some(Ok(trace)) => {
@@ -66,36 +62,13 @@ impl Measurement {
         Ok(Ok(Measurement {
             id: bug.id.clone(),
             lab: test.lab().into(),
-            report,
+            report: builder.render(&mut sections, golden::LAYOUT),
             has_excerpt: sections.section(SectionKind::Code).is_some(),
             is_patched,
             usage: grade.usage(),
             warnings: grade.identified_warnings(),
         }))
     }
-}
-
-/// The text of a file before and after a bug's patch.
-fn versions(bug: &Bug, builder: &Builder<'_>, file: &str) -> Result<(String, String), Error> {
-    let read = |path: PathBuf| fs::read_to_string(path).unwrap_or_default();
-    let patched = builder.overlay.files.iter().find(|(path, _)| path == Path::new(file));
-    let patched = patched.map_or_else(
-        || read(builder.kit.root().join(file)),
-        |(_, text)| String::from_utf8_lossy(text).into(),
-    );
-    // A design's files replace those of the reference.
-    let design = design_folder(builder.kit, &bug.patch)?
-        .filter(|_| builder.overlay.files.iter().any(|(path, _)| path == Path::new(file)));
-    let in_design = design.and_then(|folder| {
-        let name = Path::new(file).file_name()?;
-        let files = labgrading::files_under(&builder.kit.root().join(folder)).ok()?;
-        files
-            .iter()
-            .find(|path| path.file_name() == Some(name))
-            .or(files.iter().find(|path| name == "mod.rs" && path.ends_with("raft.rs")))
-            .cloned()
-    });
-    Ok((read(in_design.unwrap_or_else(|| builder.kit.root().join(file))), patched))
 }
 
 /// The numbers of the lines that a patch has added, and of those on either side of lines that it has removed.

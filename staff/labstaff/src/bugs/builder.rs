@@ -1,12 +1,14 @@
 //! Builds tests with a bug, a variant or a step in place of the reference.
 
 use std::io::Write;
+use std::path::Path;
 
 use lab::Error;
 use lab::build::{self, Binaries};
 use lab::kit::Kit;
 use labgrading::{Catalog, Test};
 use lablauncher::code::SOLUTION;
+use labtrace::report::{Layout, Report, source_lines};
 use labworktree::{Overlay, WorkTree};
 
 use super::bundle::Bundle;
@@ -42,6 +44,22 @@ impl Builder<'_> {
         build::stages_unchecked(self.catalog, &kit, tests, SOLUTION, Some(&mut log))
             // If standard error is closed, the exit code still reports the result.
             .inspect_err(|_| _ = std::io::stderr().write_all(log.as_bytes()))
+    }
+
+    /// The text of a file of the kit with `overlay` applied; empty if there is no such file.
+    pub(super) fn source(&self, overlay: &Overlay, file: &str) -> String {
+        let overlaid = overlay.files.iter().find(|(path, _)| path == Path::new(file));
+        let content = overlaid.map(|(_, content)| content).or(self.tree.files().get(Path::new(file)));
+        content.map(|content| String::from_utf8_lossy(content).into()).unwrap_or_default()
+    }
+
+    /// Adds the code to a report's excerpts, and renders it. A bundle compiles copies, whose hashes the trace lacks.
+    pub(super) fn render(&self, report: &mut Report, layout: Layout) -> String {
+        for excerpt in report.excerpts() {
+            excerpt.file = self.with_original_paths(&excerpt.file);
+            excerpt.source = source_lines(&self.source(self.overlay, &excerpt.file));
+        }
+        self.with_original_paths(&report.render(layout))
     }
 
     /// A report of this implementation, as it reads without a bundle.

@@ -7,11 +7,11 @@
 //! - `seeds`: the number of seeds within which it must be caught.
 //! - `violates` (optional): the IDs of rules that the reports of its stage must cite.
 //! - `warns` (optional): the IDs of rules that it may be warned of, although their owners pass.
-//! - `report` (optional): the test whose report goes into `REPORTS.md`.
+//! - `report` (optional): the test whose report goes into `REPORTS.md`, and into its golden file (`golden.rs`).
 //! - `shows` (optional): phrases that this report must contain, in order and separated by ` | `.
 //! - `omits` (optional): phrases that it must not contain, also separated by ` | `.
-//! - `on` (optional): the design to patch instead of the reference: a folder among the variants or next to the patch.
-//!   If the patch has no changes, the design itself is the bug.
+//! - `on` (optional): the design to patch instead of the reference: `model_raft`, `model_kv`, or a folder among the
+//!   variants or next to the patch. If the patch has no changes, the design itself is the bug.
 
 use std::path::{Path, PathBuf};
 
@@ -21,9 +21,9 @@ use labgrading::{Catalog, Class};
 use labworktree::Overlay;
 
 use super::builder::Builder;
-use super::design::Design;
-use super::patch::{Patch, patches_in};
-use super::warnings;
+use super::design::{Design, models};
+use super::patch::{Patch, Sources, patches_in};
+use super::{golden, warnings};
 use crate::folder::{VARIANTS, entries, name_of};
 
 /// The path of the bug collection within the kit.
@@ -42,6 +42,8 @@ pub(super) struct Bug {
     pub(super) report: Option<String>,
     pub(super) shows: Option<String>,
     pub(super) omits: Option<String>,
+    /// The content of its golden file, if it has one.
+    pub(super) golden: Option<String>,
     pub(super) patch: Patch,
 }
 
@@ -73,6 +75,7 @@ impl Bug {
             report,
             shows: field("shows").ok(),
             omits: field("omits").ok(),
+            golden: golden::read(&patch)?,
             patch,
         })
     }
@@ -84,6 +87,11 @@ impl Bug {
 
     pub(super) fn has_id(&self, id: &str) -> bool {
         self.ids().any(|own| own.eq_ignore_ascii_case(id))
+    }
+
+    /// True if a golden file or a header says what its report must contain.
+    pub(super) fn has_pinned_report(&self) -> bool {
+        self.golden.is_some() || self.shows.is_some() || self.omits.is_some()
     }
 
     /// See [`warnings::uncharged`].
@@ -98,7 +106,15 @@ impl Bug {
 
     /// The files with the bug applied.
     pub(super) fn overlay(&self, kit: &Kit) -> Result<Overlay, Error> {
-        let patched = self.patch.apply(kit)?;
+        self.design_with(kit, self.patch.apply(kit)?)
+    }
+
+    /// The files of its design, without the bug.
+    pub(super) fn unpatched(&self, kit: &Kit) -> Result<Overlay, Error> {
+        self.design_with(kit, self.patch.apply_bases(kit)?)
+    }
+
+    fn design_with(&self, kit: &Kit, patched: Sources) -> Result<Overlay, Error> {
         match design_folder(kit, &self.patch)? {
             Some(folder) => Design::at(kit, &folder)?.overlay(kit, patched),
             None => Ok(patched.into_iter().collect()),
@@ -110,8 +126,9 @@ impl Bug {
 pub(super) fn design_folder(kit: &Kit, patch: &Patch) -> Result<Option<PathBuf>, Error> {
     let Ok(name) = patch.field("on") else { return Ok(None) };
     let beside = patch.path.strip_prefix(kit.root()).unwrap_or(&patch.path).with_file_name(name);
-    let places = [Path::new(VARIANTS).join(name), beside, Path::new(BUGS).join(name)];
-    let folder = places.into_iter().find(|folder| kit.root().join(folder).is_dir());
+    let model = models(kit).find_map(|(model, folder)| (model == name).then_some(folder));
+    let candidates = [Path::new(VARIANTS).join(name), beside, Path::new(BUGS).join(name)];
+    let folder = candidates.into_iter().chain(model).find(|folder| kit.root().join(folder).is_dir());
     folder.map(Some).ok_or_else(|| patch.error(format!("there is no design called '{name}'")))
 }
 

@@ -9,9 +9,16 @@ use lab::kit::Kit;
 use lab::students::labs;
 use labgrading::Lab;
 use lablauncher::code::reference_of;
+use labrelease::student_kit::ANSWERS;
 use labworktree::Overlay;
 
 use super::patch::{Sources, read_sources};
+
+/// The model solution of each lab that has one, as a design: its name, such as `model_raft`, and its folder.
+pub(super) fn models(kit: &Kit) -> impl Iterator<Item = (String, PathBuf)> {
+    let model = |lab: &Lab| (format!("model_{}", lab.short_name()), Path::new(ANSWERS).join(lab.source()));
+    labs().iter().map(model).filter(|(_, folder)| kit.root().join(folder).is_dir())
+}
 
 pub(super) struct Design {
     /// Its folder, relative to the kit.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use lab::Error;
+use lab::build::Binaries;
 use lab::kit::Kit;
 use lab::run::grade::Grades;
 use lab::run::runner;
@@ -20,7 +21,7 @@ use super::detection::{self, Detection};
 use super::outcome::{Measurement, Outcome, TableEntry};
 use super::selection::{Selection, Subject};
 use super::variants::VARIANT_SEEDS;
-use super::{ranges, steps, table};
+use super::{golden, ranges, steps, table};
 use crate::profile::Profile;
 
 /// The options of `cargo lab bugs` that affect a result.
@@ -37,6 +38,8 @@ pub(crate) struct Options {
     pub(crate) table: bool,
     /// Whether to run only the test whose report appears in `REPORTS.md`.
     pub(crate) reports_only: bool,
+    /// Whether to rewrite the golden reports instead of comparing them.
+    pub(crate) rewrite: bool,
 }
 
 pub(super) struct Grader<'a> {
@@ -152,8 +155,9 @@ impl Grader<'_> {
     fn grade_bug(&self, bug: &Bug, builder: &Builder<'_>) -> Result<Outcome, Error> {
         // The header's rules are a claim about the bug's own stage and seeds.
         let is_default = self.options.stages.is_none() && self.options.seeds.is_none();
-        let bug =
-            &Bug { violates: if is_default { bug.violates.clone() } else { Vec::new() }, ..bug.clone() };
+        let violates = if is_default { bug.violates.clone() } else { Vec::new() };
+        let golden = bug.golden.clone().or(self.options.rewrite.then(String::new));
+        let bug = &Bug { violates, golden, ..bug.clone() };
         let stages = self.options.stages.as_deref().unwrap_or(std::slice::from_ref(&bug.stage));
         let tests: Vec<&Test> = self.catalog.select(stages)?;
         let seeds = SeedRange { first: 1, last: self.options.seeds.unwrap_or(bug.seeds) };
@@ -171,17 +175,8 @@ impl Grader<'_> {
                 if !self.options.table && entry.test.as_deref() != recorded {
                     outcome.summary += &format!("; `cargo lab bugs {}` updates TABLE.md", bug.id);
                 }
-                if !self.options.quick {
-                    match Measurement::of(bug, builder, &binaries, &detection.first)? {
-                        Ok(measurement) => {
-                            outcome = outcome.with_warnings(&bug.uncharged(builder, &measurement.warnings)?);
-                            outcome.measurement = Some(measurement);
-                        }
-                        Err(reports) => {
-                            let summary = "FLAWED REPORT".to_owned();
-                            outcome = Outcome { reports, ..Outcome::new(false, summary) };
-                        }
-                    }
+                if !self.options.quick || bug.has_pinned_report() {
+                    outcome = self.check_report(bug, builder, &binaries, &detection, outcome)?;
                 }
             }
             return Ok(Outcome { entry: self.options.table.then_some(entry), ..outcome });
@@ -195,8 +190,39 @@ impl Grader<'_> {
             if self.selection.has_name(&bug.id) {
                 outcome.reports = detection.reports();
             }
+            if is_default && outcome.is_expected {
+                outcome = self.check_report(bug, builder, &binaries, detection, outcome)?;
+            }
         }
         Ok(outcome)
+    }
+
+    /// Checks the report and the warnings of a bug that was caught, and adds the result to its `outcome`.
+    fn check_report(
+        &self,
+        bug: &Bug,
+        builder: &Builder<'_>,
+        binaries: &Binaries,
+        detection: &Detection,
+        mut outcome: Outcome,
+    ) -> Result<Outcome, Error> {
+        let measurement = match Measurement::of(bug, builder, binaries, &detection.first)? {
+            Ok(measurement) => measurement,
+            Err(flaw) => return Ok(outcome.with_fault("FLAWED REPORT", &flaw)),
+        };
+        match bug.golden.as_ref().and_then(|golden| golden::difference(&bug.id, golden, &measurement.report))
+        {
+            Some(_) if self.options.rewrite => {
+                golden::write(&bug.patch, &measurement.report)?;
+                outcome.summary += "; golden report rewritten";
+            }
+            Some(difference) => outcome = outcome.with_fault("CHANGED REPORT", &difference),
+            None => {}
+        }
+        let outcome = outcome.with_warnings(&bug.uncharged(builder, &measurement.warnings)?);
+        // Figures for only the pinned reports, or for a single one, would mislead.
+        let is_published = self.is_quick(bug) && !self.options.quick;
+        Ok(Outcome { measurement: is_published.then_some(measurement), ..outcome })
     }
 
     /// If traces were requested, writes them for the first run that caught a bug and for the run whose report is kept.

@@ -47,13 +47,14 @@ impl Outcome {
     }
 
     /// Adds the lines of `warnings.rs`, each of which makes the outcome unexpected.
-    pub(super) fn with_warnings(mut self, faults: &str) -> Outcome {
-        if !faults.is_empty() {
-            self.is_expected = false;
-            self.summary += "; WRONG WARNINGS";
-            self.reports += faults;
-        }
-        self
+    pub(super) fn with_warnings(self, faults: &str) -> Outcome {
+        if faults.is_empty() { self } else { self.with_fault("WRONG WARNINGS", faults) }
+    }
+
+    /// Makes the outcome unexpected. `label` goes into the summary, and `details` below it.
+    pub(super) fn with_fault(self, label: &str, details: &str) -> Outcome {
+        let (summary, reports) = (format!("{}; {label}", self.summary), self.reports + details);
+        Outcome { is_expected: false, summary, reports, ..self }
     }
 }
 

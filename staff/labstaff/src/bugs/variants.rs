@@ -1,4 +1,5 @@
-//! Variants: correct implementations with alternative designs, which must pass. The reference itself counts as one.
+//! Variants: correct implementations with alternative designs, which must pass. So must the reference and the model
+//! solution.
 //!
 //! A variant is a folder of student-editable files (`design.rs`), or a patch whose description explains why the
 //! result is still correct. It is tested on the stages that use its files. A patch's header can narrow that set:
@@ -25,7 +26,7 @@ use lablauncher::code::{is_optional_lab, uses_file};
 use labworktree::Overlay;
 
 use super::builder::Builder;
-use super::design::Design;
+use super::design::{Design, models};
 use super::outcome::Outcome;
 use super::patch::{Patch, Sources, patches_in, read_sources};
 use super::warnings;
@@ -52,10 +53,11 @@ pub(super) enum Source {
 }
 
 impl Variant {
-    /// The reference, then the folders, then the patches, each sorted by name.
+    /// The reference and the model solution, then the folders, then the patches, each sorted by name.
     pub(super) fn all(kit: &Kit) -> Result<Vec<Variant>, Error> {
         let root = kit.root().join(VARIANTS);
         let mut variants = vec![Variant { name: "reference".into(), source: Source::Reference }];
+        variants.extend(models(kit).map(|(name, folder)| Variant { name, source: Source::Folder(folder) }));
         for folder in entries(&root)?.iter().filter(|entry| entry.is_dir()) {
             let source = Source::Folder(Path::new(VARIANTS).join(folder.file_name().unwrap_or_default()));
             variants.push(Variant { name: name_of(folder), source });

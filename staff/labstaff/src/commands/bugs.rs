@@ -20,17 +20,17 @@ Check that the tests catch every bug in the collection, and pass every correct v
 
 A bug (staff/bugs/raft/E01-vote-twice.patch) is applied to the reference. The tests of its stage must catch it \
 within the number of seeds in its header, with the failure class that the header names. A variant (staff/variants), \
-and the reference itself, must pass the stages that use its files. A step (staff/steps) is the reference reduced \
+the reference and the model solution must pass the stages that use its files. A step (staff/steps) is the reference reduced \
 to what a student has written so far: it must pass the checkpoints up to its task, and no others.
 
 Each bug is run against the test that staff/bugs/TABLE.md records for it, and against its whole stage only if that test misses \
-it. The command then checks the reports for flaws, and measures their length and cost. \
+it. The command then checks the reports for flaws, compares the golden ones with the .report files beside their patches, and measures their length and cost. \
 --table also updates that table, and writes example reports to target/lab/REPORTS.md.
   cargo lab bugs bugs steps
   cargo lab bugs bugs --table --resume
   cargo lab bugs variants --seeds 1000 --shard 3/12 --resume
 
-If you name a bug, the command runs the whole stage, shows the report, and updates the \
+If you name a bug, the command runs the whole stage, shows and checks the report, and updates the \
 table. If a test failed after fewer seeds with a different failure class, that report comes first, because a \
 student would see it first. The replay command in a report names the bug:
   cargo lab replay 2a::vote_table --seed 1 --bug E01
@@ -64,7 +64,7 @@ const ALL_STAGES: &str = "all";
 #[command(group = ArgGroup::new("grading").multiple(true))]
 #[command(group = ArgGroup::new("editing").conflicts_with("grading"))]
 pub(crate) struct BugsArguments {
-    /// Bugs (E01), variants (event_loop, reference) or steps (2a-1-voter), or the groups `bugs`, `variants` or
+    /// Bugs (E01), variants (event_loop, reference, model_raft) or steps (2a-1-voter), or the groups `bugs`, `variants` or
     /// `steps`; all three by default. Or `mutants`.
     #[arg(value_name = "ID")]
     names: Vec<String>,
@@ -84,12 +84,15 @@ pub(crate) struct BugsArguments {
     /// Also update staff/bugs/TABLE.md, and write target/lab/REPORTS.md.
     #[arg(long, group = "grading", conflicts_with_all = ["seeds", "stage", "ranges"])]
     table: bool,
-    /// Run the recorded test first and write no report, even for bugs that you name.
+    /// Run the recorded test first, even for bugs that you name, and check only the pinned reports.
     #[arg(long, group = "grading", conflicts_with_all = ["table", "stage", "ranges", "traces"])]
     quick: bool,
     /// Only write target/lab/REPORTS.md, from the test in each bug's `report` header.
     #[arg(long, group = "grading", conflicts_with_all = ["seeds", "table", "quick", "stage", "ranges", "traces"])]
     reports: bool,
+    /// Rewrite the golden reports. A bug that you name gets one, if it has a `report` header.
+    #[arg(long, group = "grading", conflicts_with_all = ["seeds", "table", "reports", "stage", "ranges", "traces", "resume"])]
+    rewrite: bool,
     /// Skip what has already passed with the same code and options.
     #[arg(long, group = "grading", conflicts_with = "traces")]
     resume: bool,
@@ -124,6 +127,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
         table,
         quick,
         reports,
+        rewrite,
         resume,
         check,
         export,
@@ -136,7 +140,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
     if names.iter().any(|name| name.eq_ignore_ascii_case(MUTANTS)) {
         let has_value =
             seeds.or(*ranges).is_some() || stage.is_some() || [traces, export, import] != [&None; 3];
-        if names.len() > 1 || has_value || *table || *quick || *reports || *resume || *check {
+        if names.len() > 1 || has_value || *table || *quick || *reports || *rewrite || *resume || *check {
             return Err(Error::Usage(
                 "`mutants` accepts no other names, and no options except --shard, --every and --lab".into(),
             ));
@@ -158,7 +162,8 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
                 stages,
                 ranges: *ranges,
                 traces: traces.clone(),
-                quick: *quick,
+                quick: *quick || *rewrite,
+                rewrite: *rewrite,
                 table: *table && traces.is_none(),
                 reports_only: *reports,
             };

@@ -135,18 +135,25 @@ fn a_quick_run_falls_back_to_the_stage_and_resumes_only_unchanged_bugs() {
     assert_eq!(unchanged, format!("{recorded} (resumed)"));
 }
 
-/// Reports of each lab and failure class, as a student sees them.
 #[test]
-fn reports_explain_their_bugs() {
+fn a_named_bug_must_meet_every_expectation_and_one_flag_rewrites_its_report() {
     let _alone = ONE_COPY.lock().unwrap_or_else(PoisonError::into_inner);
-    let ids = ["E15", "A02", "B06", "C01", "M19", "P02", "S04", "K01", "V03", "T10"];
-    let output = lab(&[&["bugs", "--reports"], &ids[..]].concat());
-    assert_eq!(code(&output), 0, "{}{}", printed(&output), String::from_utf8_lossy(&output.stderr));
-    let reports = read(&target().join("lab/REPORTS.md"));
-    for id in ids {
-        let report = reports.split("\n## ").find(|report| report.starts_with(&format!("{id} ")));
-        insta::assert_snapshot!(id, report.expect("the bug has a `report` header"));
-    }
+    let kit = copy_of_the_kit();
+    let run = |options: &[&str], expected_code, expected_text| {
+        let mut command = lab_in(kit.path(), &[&["bugs", "F17"], options].concat());
+        let output = command.env("CARGO_TARGET_DIR", target()).output().expect("the command can be run");
+        assert!(code(&output) == expected_code && printed(&output).contains(expected_text), "{output:?}");
+    };
+    let patch = kit.path().join("staff/bugs/raft/F17-equal-term-clears-vote.patch");
+    let golden = patch.with_extension("report");
+    let report = read(&golden);
+    fs::write(&golden, format!("{report}surplus\n")).expect("it can be written");
+    run(&[], 1, "\n-surplus\n");
+    run(&["--rewrite"], 0, "golden report rewritten");
+    assert_eq!(read(&golden), report, "a bundle gives the same report as a build of its own");
+    fs::write(&patch, format!("shows: nonsense\n{}", read(&patch))).expect("it can be written");
+    run(&[], 1, "it lacks: nonsense");
+    run(&["--quick"], 1, "it lacks: nonsense");
 }
 
 /// Copies the modification time of every file under `from` to its counterpart under `to`.

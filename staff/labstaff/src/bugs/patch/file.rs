@@ -7,8 +7,10 @@ use std::path::{Path, PathBuf};
 
 use lab::Error;
 use lab::kit::Kit;
+use lab::kit::answers::Model;
 use labgrading::files_under;
 use lablauncher::code::REFERENCE;
+use labrelease::student_kit::ANSWERS;
 
 use super::{diff, hunk};
 use crate::folder::{entries, name_of};
@@ -80,7 +82,8 @@ impl Patch {
         Ok(changed)
     }
 
-    fn apply_bases(&self, kit: &Kit) -> Result<Sources, Error> {
+    /// Like [`Patch::apply`], but without this patch itself.
+    pub(crate) fn apply_bases(&self, kit: &Kit) -> Result<Sources, Error> {
         let mut changed = Sources::new();
         self.bases()?.iter().try_for_each(|base| base.apply_to(kit, &mut changed))?;
         Ok(changed)
@@ -157,9 +160,19 @@ fn read(path: &Path) -> Result<String, Error> {
     fs::read_to_string(path).map_err(|error| Error::file("read", path, &error))
 }
 
+/// The code in a file under `root`. The model solution reads as a student's file would, without its directives.
+fn read_source(root: &Path, path: &Path) -> Result<String, Error> {
+    let text = read(&root.join(path))?;
+    if !path.starts_with(ANSWERS) {
+        return Ok(text);
+    }
+    let model = Model::parse(&text).map_err(|why| Error::Kit(format!("{}, {why}", path.display())))?;
+    Ok(model.after_each_stage().pop().unwrap_or(text))
+}
+
 /// A file's content with the changes so far applied.
 fn current(kit: &Kit, changed: &Sources, path: &Path) -> Result<String, Error> {
-    changed.get(path).map_or_else(|| read(&kit.root().join(path)), |text| Ok(text.clone()))
+    changed.get(path).map_or_else(|| read_source(kit.root(), path), |text| Ok(text.clone()))
 }
 
 /// Splits a multi-file diff into one part per file.
@@ -197,10 +210,8 @@ pub(crate) fn read_sources(root: &Path, folder: &Path) -> Result<Sources, Error>
     let folder = root.join(folder);
     let mut files = files_under(&folder).map_err(|error| Error::file("read", &folder, &error))?;
     files.retain(|file| file.extension().is_some_and(|extension| extension == "rs"));
-    files
-        .iter()
-        .map(|file| Ok((file.strip_prefix(root).expect("it is below").to_owned(), read(file)?)))
-        .collect()
+    let paths = files.iter().map(|file| file.strip_prefix(root).expect("it is below"));
+    paths.map(|path| Ok((path.to_owned(), read_source(root, path)?))).collect()
 }
 
 /// The patches directly in a folder, sorted by name.
