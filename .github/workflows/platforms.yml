@@ -1,4 +1,5 @@
 # Runs the README's commands on real runners, and checks that every platform produces the same trace hashes.
+# A private repository pays for its minutes, so there it runs only on request.
 name: platforms
 
 on:
@@ -16,6 +17,7 @@ defaults:
 
 jobs:
   grade:
+    if: ${{ github.event.repository.visibility == 'public' || github.event_name == 'workflow_dispatch' }}
     strategy:
       fail-fast: false
       matrix:
@@ -77,6 +79,7 @@ jobs:
 
   # A separate job, so that a new lint in stable Rust does not keep the tests from running.
   clippy:
+    if: ${{ github.event.repository.visibility == 'public' || github.event_name == 'workflow_dispatch' }}
     strategy:
       fail-fast: false
       matrix:
@@ -90,7 +93,7 @@ jobs:
 
   compare:
     needs: grade
-    if: ${{ !cancelled() }}
+    if: ${{ !cancelled() && needs.grade.result != 'skipped' }}
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/download-artifact@v8
