@@ -1,4 +1,4 @@
-//! Checks import directions: no folder imports anything that ARCHITECTURE.md forbids, and no import cycle is large.
+//! Checks import directions: no folder imports anything that the code map forbids, and no import cycle is large.
 //! In `lab`, `labnode` and `labstaff`, there is no cycle at all.
 //!
 //! Every source file of a package is parsed. A file imports another if one of its `use` lines, or a path in its code,
@@ -75,11 +75,10 @@ fn top_level_module(file: &Path) -> &Path {
     file.ancestors().find(is_in_src).expect("the file is below src")
 }
 
-/// The rules are the lines of ARCHITECTURE.md of the form "`a` never imports `b`, `c`."
+/// The rules are the lines of docs/code-map.md of the form "`a` never imports `b`, `c`."
 #[test]
 fn nothing_names_what_the_architecture_keeps_from_it() {
-    let architecture =
-        fs::read_to_string(kit().join("ARCHITECTURE.md")).expect("the kit has an architecture");
+    let architecture = fs::read_to_string(kit().join("docs/code-map.md")).expect("the kit has a code map");
     let mut rules = 0;
     for line in
         architecture.lines().filter(|line| line.starts_with("- `") && line.contains("` never imports `"))
@@ -101,7 +100,7 @@ fn nothing_names_what_the_architecture_keeps_from_it() {
             }
         }
     }
-    assert!(rules > 0, "ARCHITECTURE.md has no import rules");
+    assert!(rules > 0, "docs/code-map.md has no import rules");
 }
 
 /// A path from the root of its crate, such as `kernel::Kernel`.

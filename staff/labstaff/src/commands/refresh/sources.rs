@@ -100,13 +100,14 @@ impl<'a> Sources<'a> {
         fs::read_to_string(&path).map_err(|error| Error::file("read", &path, &error))
     }
 
-    fn lines(&self, places: &str) -> Result<String, Error> {
-        let (places, except) =
-            places.split_once(" except ").map_or((places, None), |(all, one)| (all, Some(one)));
+    /// The lines of code in files or folders, whose paths are relative to the reference.
+    fn lines(&self, paths: &str) -> Result<String, Error> {
+        let (paths, except) =
+            paths.split_once(" except ").map_or((paths, None), |(all, one)| (all, Some(one)));
         let mut lines = 0;
-        for place in places.split_whitespace() {
+        for path in paths.split_whitespace() {
             // If the path is a file, the walk yields only that file.
-            for entry in below(&self.kit.root().join(REFERENCE).join(place)).min_depth(0) {
+            for entry in below(&self.kit.root().join(REFERENCE).join(path)).min_depth(0) {
                 let file = readable(entry)?.into_path();
                 if file.is_dir() || except.is_some_and(|name| file.ends_with(name)) {
                     continue;
