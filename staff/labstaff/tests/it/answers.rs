@@ -162,6 +162,20 @@ fn the_command_shows_the_current_task_and_compares_a_stage() {
     for name in ["2a::vote_table", "2a::task_1"] {
         assert_eq!(expect(kit, &["answer", name], 0, ""), first);
     }
+    expect(kit, &["answer", "2a::task_1", "3"], 2, "2a::task_1 already names task 1 of 2A");
+    let later = expect(
+        kit,
+        &["answer", "2c", "1"],
+        0,
+        "from the answer to task 3 of 2A:\n//   State    votes: usize\n",
+    );
+    for part in [
+        "//   State    fn has_role(&self, role: Role, term: Term) -> bool\n",
+        "        // REMOVED: state.observe_term(args.term);\n        self.observe_and_persist(&mut state, args.term); // NEW\n",
+        "    // NEW: all of this\n    /// Calls `observe_term`",
+    ] {
+        assert!(later.contains(part), "{later}");
+    }
     expect(kit, &["answer", "2b::fault_storm"], 2, "belongs to no single task");
     expect(kit, &["answer", "2b", "7"], 2, "2B has no task 7; its tasks are 1 to 6");
     expect(kit, &["answer", "2e"], 2, "The stages with answers are 2a, 2b, 2c, 2d, 3a, 3b.");

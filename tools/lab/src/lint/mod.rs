@@ -14,6 +14,7 @@
 
 mod file_names;
 mod items;
+mod layout;
 mod names;
 mod references;
 mod refused;
@@ -25,6 +26,7 @@ use std::fmt::{self, Display, Write as _};
 pub(crate) use self::file_names::{MisnamedFiles, misnamed_files};
 #[doc(hidden)]
 pub use self::items::{Item, items};
+pub(crate) use self::layout::{CodeLine, adopt_names, code_lines};
 use self::names::Names;
 pub(crate) use self::references::references;
 use self::rules::{FILE_NAME, HASH_ORDER, OnFinding, RULES, Reason, Verdict, verdict_on};

@@ -119,7 +119,7 @@ fn mark(text: &str, line: usize) -> Token {
     Token { kind: Kind::Mark, text: text.into(), line }
 }
 
-fn marks_of(delimiter: Delimiter) -> (&'static str, &'static str) {
+pub(super) fn marks_of(delimiter: Delimiter) -> (&'static str, &'static str) {
     match delimiter {
         Delimiter::Parenthesis => ("(", ")"),
         Delimiter::Brace => ("{", "}"),

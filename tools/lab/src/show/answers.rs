@@ -3,17 +3,25 @@
 use labgrading::find_todos;
 
 use crate::kit::answers::{Answer, Task};
-use crate::lint::{Item, normalized};
-use crate::terminal::{BAD, GOOD, STRONG, fitted, painted};
+use crate::lint::{CodeLine, Item, adopt_names, code_lines};
+use crate::terminal::{BAD, DULL, GOOD, STRONG, fitted, painted};
 
-/// The answer to a task, as code that can be pasted. In colour, the lines that change in an earlier item stand out.
+/// The unchanged lines that a comparison shows on each side of a change.
+const CONTEXT: usize = 1;
+
+/// The answer to a task, as Rust code. Comments mark what it changes, and list what it borrows.
 pub(crate) fn task(task: &Task, answer: &Answer<'_>) -> String {
     let mut text = format!(
         "// The answer to {task}, in {}.\n\
-         // It builds on the earlier answers. Each function, type or constant is new, or\n\
-         // replaces the one of the same name. Keep whatever is not shown.\n",
+         // It is part of one model solution, so adapt it to your own fields and helpers.\n",
         answer.path
     );
+    for group in answer.borrowed.chunk_by(|one, next| one.0 == next.0) {
+        text += &format!("//\n// It uses, from the answer to {}:\n", group[0].0);
+        for (_, declaration) in group {
+            text += &format!("//   {:<8} {}\n", declaration.owner, declaration.signature);
+        }
+    }
     for block in answer.written.chunk_by(|one, next| one.block == next.block) {
         let header = &block[0].block;
         let indentation = if header.is_empty() { "" } else { "    " };
@@ -26,15 +34,25 @@ pub(crate) fn task(task: &Task, answer: &Answer<'_>) -> String {
     text
 }
 
+/// An item, marked as new, or else with the lines of code that differ from its earlier version marked.
 fn highlighted(item: &Item, before: &[Item], indentation: &str) -> String {
     let earlier = before.iter().find(|earlier| !item.name.is_empty() && earlier.path() == item.path());
-    let lines = diff(&earlier.unwrap_or(item).text, &item.text).into_iter().map(|line| match line {
+    let [old, new] = [earlier.unwrap_or(item), item].map(|item| Vec::from_iter(item.text.lines()));
+    let is_code = |text: &str| !text.is_empty() && !text.trim_start().starts_with("//");
+    let lines = diff(&old, &new, |line| line.trim().into()).into_iter().map(|line| match line {
+        Line::Removed(text) if is_code(text) => {
+            let (margin, code) = text.split_at(text.len() - text.trim_start().len());
+            format!("{indentation}{margin}{}\n", painted(DULL, format!("// REMOVED: {code}")))
+        }
+        Line::Added(text) if is_code(text) => {
+            format!("{indentation}{}\n", painted(GOOD, format!("{text} // NEW")))
+        }
         Line::Removed(_) => String::new(),
-        Line::Kept("") | Line::Added("") => "\n".into(),
-        Line::Kept(text) => format!("{indentation}{text}\n"),
-        Line::Added(text) => format!("{indentation}{}\n", painted(GOOD, text)),
+        Line::Kept(&"") | Line::Added(&"") => "\n".into(),
+        Line::Kept(text) | Line::Added(text) => format!("{indentation}{text}\n"),
     });
-    lines.collect()
+    let mark = earlier.is_none().then(|| format!("{indentation}{}\n", painted(GOOD, "// NEW: all of this")));
+    mark.into_iter().chain(lines).collect()
 }
 
 /// Compares what a stage writes in one file with the student's items, each of which comes with the path of its file.
@@ -49,7 +67,7 @@ pub(crate) fn comparison(
         &format!(
             "Your {path}, compared with the model solution at the end of {stage}.\n\
              Lines with - are only in yours, and lines with + only in the model.\n\
-             A difference need not be a mistake.\n"
+             Comments and layout are left out. A difference need not be a mistake.\n"
         ),
         width,
     );
@@ -58,10 +76,13 @@ pub(crate) fn comparison(
     for item in answer.written.iter().filter(|item| !item.name.is_empty()) {
         let found = counterpart(item, &model, students);
         compared.extend(found.map(|(_, own)| own));
-        match found {
-            Some((_, own)) if normalized(&own.text) == normalized(&item.text) => equal.push(item.path()),
-            Some((file, own)) => text += &section(&format!("{}, in {file}", own.path()), &own.text, item),
-            None => text += &section(&format!("{}, only in the model", item.path()), "", item),
+        let title = match found {
+            Some((file, own)) => format!("{}, in {file}", own.path()),
+            None => format!("{}, only in the model", item.path()),
+        };
+        match differences(found.map_or("", |(_, own)| &own.text), &item.text) {
+            Some(lines) => text += &format!("\n{}\n{lines}\n", painted(STRONG, title)),
+            None => equal.push(item.path()),
         }
     }
     let is_extra = |own: &&Item| {
@@ -70,7 +91,7 @@ pub(crate) fn comparison(
     };
     let extra = Vec::from_iter(students.iter().map(|(_, own)| own).filter(is_extra).map(Item::path));
     for (title, names) in
-        [("The same, apart from comments and layout", equal), ("Only in yours, or from a later stage", extra)]
+        [("The same, apart from names of variables", equal), ("Only in yours, or from a later stage", extra)]
     {
         if !names.is_empty() {
             text += &fitted(&format!("\n{title}: {}\n", names.join(", ")), width);
@@ -92,29 +113,39 @@ fn counterpart<'a>(
     })
 }
 
-fn section(title: &str, own: &str, model: &Item) -> String {
-    let lines = diff(own, &model.text).into_iter().map(|line| match line {
-        Line::Kept(text) => format!("  {text}").trim_end().to_owned(),
-        Line::Removed(text) => painted(BAD, format!("- {text}").trim_end()),
-        Line::Added(text) => painted(GOOD, format!("+ {text}").trim_end()),
+/// The lines that differ between two versions of an item, with some context. `None` if there are none.
+fn differences(own: &str, model: &str) -> Option<String> {
+    let (mut own, model) = (code_lines(own), code_lines(model));
+    adopt_names(&mut own, &model);
+    let lines = diff(&own, &model, |line: &CodeLine| line.tokens.join(" "));
+    let is_change = |line: &Line<'_, CodeLine>| !matches!(line, Line::Kept(_));
+    let is_near = |index: usize| {
+        lines[index.saturating_sub(CONTEXT)..lines.len().min(index + CONTEXT + 1)].iter().any(is_change)
+    };
+    let shown = lines.iter().enumerate().filter_map(|(index, line)| match line {
+        Line::Removed(line) => Some(painted(BAD, format!("- {}", line.text))),
+        Line::Added(line) => Some(painted(GOOD, format!("+ {}", line.text))),
+        Line::Kept(line) if is_near(index) => Some(format!("  {}", line.text)),
+        Line::Kept(_) => {
+            (index > 0 && is_near(index - 1) && lines[index..].iter().any(is_change)).then(|| "  ...".into())
+        }
     });
-    format!("\n{}\n{}\n", painted(STRONG, title), Vec::from_iter(lines).join("\n"))
+    lines.iter().any(is_change).then(|| Vec::from_iter(shown).join("\n"))
 }
 
 /// A line of a diff.
-#[derive(Debug, PartialEq, Eq)]
-enum Line<'a> {
-    Kept(&'a str),
-    Removed(&'a str),
-    Added(&'a str),
+enum Line<'a, T> {
+    Kept(&'a T),
+    Removed(&'a T),
+    Added(&'a T),
 }
 
-/// A diff by longest common subsequence, which ignores indentation. `new` is a short item of the model, so the table
-/// is small. A diff crate would lengthen every student's first build.
-fn diff<'a>(old: &'a str, new: &'a str) -> Vec<Line<'a>> {
-    let (old, new) = (Vec::from_iter(old.lines()), Vec::from_iter(new.lines()));
+/// A diff by longest common subsequence, in which lines with the same `key` are equal. `new` is a short item of the
+/// model, so the table is small. A diff crate would lengthen every student's first build.
+fn diff<'a, T>(old: &'a [T], new: &'a [T], key: impl Fn(&T) -> String) -> Vec<Line<'a, T>> {
+    let [old_keys, new_keys] = [old, new].map(|lines| Vec::from_iter(lines.iter().map(&key)));
     // Equal braces and blank lines must not outweigh an equal statement.
-    let weight = |i: usize, j: usize| (old[i].trim() == new[j].trim()).then(|| 1 + new[j].trim().len());
+    let weight = |i: usize, j: usize| (old_keys[i] == new_keys[j]).then(|| 1 + new_keys[j].len());
     let mut common = vec![vec![0; new.len() + 1]; old.len() + 1];
     for i in (0..old.len()).rev() {
         for j in (0..new.len()).rev() {
@@ -125,18 +156,18 @@ fn diff<'a>(old: &'a str, new: &'a str) -> Vec<Line<'a>> {
     let (mut lines, mut i, mut j) = (Vec::new(), 0, 0);
     while i < old.len() && j < new.len() {
         if weight(i, j).is_some() {
-            lines.push(Line::Kept(new[j]));
+            lines.push(Line::Kept(&new[j]));
             (i, j) = (i + 1, j + 1);
         } else if common[i + 1][j] >= common[i][j + 1] {
-            lines.push(Line::Removed(old[i]));
+            lines.push(Line::Removed(&old[i]));
             i += 1;
         } else {
-            lines.push(Line::Added(new[j]));
+            lines.push(Line::Added(&new[j]));
             j += 1;
         }
     }
-    lines.extend(old[i..].iter().copied().map(Line::Removed));
-    lines.extend(new[j..].iter().copied().map(Line::Added));
+    lines.extend(old[i..].iter().map(Line::Removed));
+    lines.extend(new[j..].iter().map(Line::Added));
     lines
 }
 
@@ -150,14 +181,19 @@ mod tests {
         let model = "impl State {\n fn same() { 1 }\n fn moved() {\n  a();\n  b();\n }\n fn helper() {}\n}";
         let own = "impl State { /* Mine. */ fn same() {\n1\n} fn later() { todo!(\"2C\") } }\n\
                    impl Raft {\n fn moved() {\n    a();\n    c();\n }\n fn mine() {}\n}";
-        let answer = Answer { path: "raft.rs", before: Vec::new(), written: items(model).unwrap() };
+        let answer = Answer {
+            path: "raft.rs",
+            before: Vec::new(),
+            borrowed: Vec::new(),
+            written: items(model).unwrap(),
+        };
         let students = Vec::from_iter(items(own).unwrap().into_iter().map(|item| ("raft/log.rs", item)));
         let text = anstream::adapter::strip_str(&comparison("2b", &answer, &students, 200)).to_string();
         assert_eq!(
             text.split_once("\n\n").unwrap().1,
-            "Raft::moved, in raft/log.rs\n  fn moved() {\n   a();\n-    c();\n+  b();\n  }\n\n\
-             State::helper, only in the model\n+ fn helper() {}\n\n\
-             The same, apart from comments and layout: State::same\n\nOnly in yours, or from a later stage: Raft::mine\n"
+            "Raft::moved, in raft/log.rs\n      a();\n-     c();\n+     b();\n  }\n\n\
+             State::helper, only in the model\n+ fn helper() {\n+ }\n\n\
+             The same, apart from names of variables: State::same\n\nOnly in yours, or from a later stage: Raft::mine\n"
         );
     }
 }

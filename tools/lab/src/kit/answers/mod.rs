@@ -3,10 +3,12 @@
 //! They are in an archive, so that a search in the editor does not reveal them. A kit has answers if and only if it has
 //! that file.
 
+mod borrowed;
 mod model;
 
 use std::collections::BTreeSet;
 
+use self::borrowed::{Declaration, borrowed};
 pub use self::model::Model;
 pub(crate) use self::model::Task;
 use crate::error::Error;
@@ -33,12 +35,14 @@ pub fn are_in(kit: &Kit) -> bool {
     kit.root().join(ARCHIVE).is_file()
 }
 
-/// True if the kit has answers for a stage. A damaged archive counts as none, so that it cannot break a hint.
+/// The stages for which the kit has answers. A damaged archive counts as none, so that it cannot break a hint.
+pub(crate) fn stages(kit: &Kit) -> BTreeSet<String> {
+    Answers::read(kit).ok().flatten().iter().flat_map(Answers::tasks).map(|task| task.stage.clone()).collect()
+}
+
+/// True if the kit has answers for a stage.
 pub(crate) fn cover(kit: &Kit, stage: &str) -> bool {
-    Answers::read(kit)
-        .ok()
-        .flatten()
-        .is_some_and(|answers| answers.tasks().iter().any(|task| task.stage == stage))
+    stages(kit).contains(stage)
 }
 
 /// The model solution: the path of each of the student's files that it covers, and its model.
@@ -52,6 +56,8 @@ pub(crate) struct Answer<'a> {
     pub(crate) before: Vec<Item>,
     /// The items that they add or change.
     pub(crate) written: Vec<Item>,
+    /// What those items use from earlier tasks.
+    pub(crate) borrowed: Vec<(&'a Task, Declaration)>,
 }
 
 impl Answers {
@@ -90,7 +96,12 @@ impl Answers {
             let before = split(model.code(|task| task < first))?;
             let mut written = split(model.code(|task| task <= last))?;
             written.retain(|item| !before.contains(item));
-            answers.extend((!written.is_empty()).then_some(Answer { path, before, written }));
+            answers.extend((!written.is_empty()).then(|| Answer {
+                path,
+                borrowed: borrowed(model, &before, &written),
+                before,
+                written,
+            }));
         }
         Ok(answers)
     }

@@ -1,0 +1,48 @@
+# Helpers for scripts that take the course by pasting its answers. Source lib.sh first.
+# shellcheck shell=bash
+
+# Creates $work/kit, with the skeletons and the answers, and changes to it.
+enter_kit_with_answers() {
+    build_lab
+    "$lab" release "$work/released" --with-answers >/dev/null
+    # A copy of the checkout can reuse its build results, which a student kit cannot.
+    copy_checkout "$work/kit"
+    cp "$work/released/kit-answers.tar" "$work/kit"
+    seed_target "$work/target"
+    export CARGO_TARGET_DIR=$work/target
+    cd "$work/kit"
+}
+
+# paste_answer FILE ANSWER: prints FILE with the items of ANSWER in it. An item replaces the one of the same name, or is
+# added to its `impl` block, or to the end of the file. Like a learner, this knows only the printed text.
+paste_answer() {
+    awk '
+        function add(block,   n) {
+            for (n = 1; n <= count; n++)
+                if (keys[n] in answer && blocks[n] == block) { printf "\n%s", answer[keys[n]]; delete answer[keys[n]] }
+        }
+        FNR == 1 { is_answer = NR == 1 }
+        item == "" && /^(\/\/ |\/\/!|$)/ { if (!is_answer) print; next }
+        { item = item $0 "\n" }
+        /^impl / { header[block = $0] = item; if (!is_answer) printf "%s", item; item = ""; next }
+        block != "" && /^}/ { if (!is_answer) { add(block); print }; block = item = ""; next }
+        name == "" && match($0, /^ *(pub )?(fn|struct|enum|const) [A-Za-z_]+|^use .*/) { name = substr($0, 1, RLENGTH) }
+        block == "" ? /^}|^[a-z].*;$/ : /^    }/ {
+            key = block SUBSEP name
+            if (is_answer) { answer[keys[++count] = key] = item; blocks[count] = block }
+            else { printf "%s", (key in answer) ? answer[key] : item; delete answer[key] }
+            item = name = ""
+        }
+        END {
+            add("")
+            for (n = 1; n <= count; n++) if (keys[n] in answer) { printf "\n%s", header[blocks[n]]; add(blocks[n]); print "}" }
+        }
+    ' "$2" "$1"
+}
+
+# draft_task STAGE TASK: sets $file to the task's file, and writes that file with the answer in it to $work/pasted.
+draft_task() {
+    "$lab" answer "$1" "$2" | sed -E '/^ *\/\/ (NEW|REMOVED): /d; s| // NEW$||; /^\/\/$/d' >"$work/answer"
+    file=$(sed -n '1s/.* in \(.*\)\.$/\1/p' "$work/answer")
+    paste_answer "$file" "$work/answer" >"$work/pasted"
+}
