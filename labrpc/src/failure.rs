@@ -114,11 +114,11 @@ pub struct Stuck {
 
 impl Cause {
     /// If the cause is a `todo!`, returns its message, which names the unimplemented code. Falls back to
-    /// `this function` if there is no message.
+    /// `the missing code` if there is no message.
     pub fn unwritten(&self) -> Option<&str> {
         let Cause::Panic { message, .. } = self else { return None };
         let rest = message.strip_prefix("not yet implemented")?;
-        Some(rest.strip_prefix(": ").unwrap_or("this function"))
+        Some(rest.strip_prefix(": ").unwrap_or("the missing code"))
     }
 }
 

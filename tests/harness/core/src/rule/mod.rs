@@ -19,7 +19,7 @@ macro_rules! rules {
     };
 }
 
-mod causes;
+pub(crate) mod causes;
 mod kv;
 mod membership;
 mod raft;

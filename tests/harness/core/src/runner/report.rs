@@ -8,6 +8,8 @@ use labtrace::{Diagnosis, Verdict, seconds};
 use super::kit_panics;
 use super::passing_run::PassingRun;
 use super::question::symptom;
+use crate::rule::causes::Facts;
+use crate::source_files::part_of;
 use crate::violation::Violation;
 
 /// The number of a storm's faults that are shown. A longer list of steps follows the events.
@@ -67,7 +69,9 @@ impl StoredFailure {
                 .passing_run
                 .map(|passing_run| (passing_run.event, passing_run.lines().join("\n"))),
         };
-        let causes = violation.rule.usual_causes(test.stage()).into_iter().map(String::from).collect();
+        let part = violation.details.line.as_deref().map(part_of);
+        let facts = Facts { is_checkpoint: test.is_checkpoint, part, seen: &violation.seen };
+        let causes = violation.rule.usual_causes(test.stage(), facts).into_iter().map(String::from).collect();
         let diagnosis = Diagnosis { nodes, is_timeout: symptom(violation) == Symptom::Timeout, causes };
         StoredFailure { verdict, diagnosis, report, focus }
     }

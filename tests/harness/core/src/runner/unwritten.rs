@@ -76,11 +76,7 @@ pub(super) fn not_started(
 
     // Nothing shows whether the script was waiting for this thread, so the report states both facts.
     let mut unwritten = blame(first);
-    unwritten.seen += &format!(
-        "\nA thread stopped at this `todo!`. The test then failed: {}\n\
-         If the test does not need that thread, this failure is a separate bug.",
-        violation.summary()
-    );
+    unwritten.seen += &format!("\nAfter a thread stopped there, {}", violation.summary());
     Some(unwritten)
 }
 
@@ -180,7 +176,11 @@ mod tests {
         let violation = verdict(rule::STANDS_WITHOUT_LEADER, start_timer);
         assert_eq!(violation.rule, rule::STAGE_WRITTEN);
         assert_eq!(Unwritten::parse(&violation.summary()).unwrap().task, "2A: the timer");
-        assert!(violation.seen.contains("The test then failed: nothing happened\n"), "{}", violation.seen);
+        assert!(
+            violation.seen.ends_with("\nAfter a thread stopped there, nothing happened"),
+            "{}",
+            violation.seen
+        );
     }
 
     #[test]

@@ -26,11 +26,11 @@ pub(super) const CAUSES: &[Cause] = causes! {
         NO_POLLING: "a busy loop, often the leader's timer thread spinning on an expired deadline";
         LEADER_STEPS_DOWN, LEADER_STEPS_DOWN_AT_ONCE, LATER_TERM_IN_REPLY_ADOPTED:
             "the term in a *reply* is ignored";
-        GET_STATE_RETURNS, REQUEST_ANSWERED:
+        GET_STATE_RETURNS, REQUEST_ANSWERED [Blocked]:
             "a lock is held across an RPC or a sleep, or the thread that owns the state makes an RPC; the report shows where each thread is blocked";
-        CLUSTER_GOES_ON:
+        CLUSTER_GOES_ON [Unrecorded]:
             "a thread acquires the same lock twice, or two threads acquire two locks in opposite orders; the report gives the source lines";
-        NO_PANIC: "your code panicked at the given line";
+        NO_PANIC [Unrecorded]: "your code panicked at the given line";
     }
     "2b" {
         CONSISTENCY_CHECK:
@@ -50,13 +50,13 @@ pub(super) const CAUSES: &[Cause] = causes! {
         START_TELLS_PLACE: "`start` releases the lock between computing the index and appending";
         ONLY_LEADER_STARTS, ONE_LEADER: "`start` releases the lock between checking the role and appending";
         INDEXES_COUNT_COMMANDS: "indexes start at 0, or a new leader appends a no-op";
-        COMMAND_APPLIED_EVERYWHERE:
+        COMMAND_APPLIED_EVERYWHERE [Unrecorded]:
             "check which servers applied it: if none did, replicas are miscounted; if all but one did, that server's log is never repaired";
         SINGLE_SERVER_COMMITS: "the leader advances its commit index only when a reply arrives";
         SINGLE_SERVER_WINS: "votes are counted only when a reply arrives; fix `2a::single_server` first";
         REFUSAL_KEEPS_TIMER:
             "the election timer is reset when a vote is denied, or whenever a higher term is adopted";
-        GET_STATE_RETURNS, START_RETURNS, REQUEST_ANSWERED:
+        GET_STATE_RETURNS, START_RETURNS, REQUEST_ANSWERED [Blocked]:
             "a lock is held while sending to the service, or across an RPC";
         FEW_MESSAGES, SENT_ABOUT_ONCE: "every request resends the whole log: does `next_index` ever advance?";
         CALLS_DO_NOT_WAIT: "`start` waits for the commit, or a lock is held across a sleep or an RPC";
@@ -66,7 +66,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         IDLE_CATCH_UP: "the leader does not backtrack when a heartbeat is rejected";
         IDLE_TRAFFIC, COMMANDS_REACH_FOLLOWER: "a late reply has lowered `next_index`, and a success does not raise it again";
         NO_POLLING: "a loop busy-waits; use a condition variable";
-        NO_PANIC: "the leader backtracked below index 1, or indexed past the end of a log";
+        NO_PANIC [Unrecorded]: "the leader backtracked below index 1, or indexed past the end of a log";
     }
     "2c" {
         SAVED_BEFORE_ANSWER: "the vote is persisted too late or not at all";
@@ -86,7 +86,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         BEGINS_AS_FOLLOWER: "the role was restored after the restart";
         SENT_UNTIL_STORED: "a restarted leader does not replicate the entries it persisted before the crash";
         FIGURE_8, COMMITTED_IN_LEADERS_TERM: "the Figure 8 bug, which crashes make more likely; go back to 2B";
-        COMMAND_APPLIED_EVERYWHERE: "often the leader backtracks too slowly (2B) for logs that diverge this much";
+        COMMAND_APPLIED_EVERYWHERE [Unrecorded]: "often the leader backtracks too slowly (2B) for logs that diverge this much";
         SAVES_FOR_CHANGES: "a thread saves every time it wakes up";
     }
     "2d" {
@@ -113,12 +113,12 @@ pub(super) const CAUSES: &[Cause] = causes! {
         OLD_LEADER_KEEPS_TIMER: "`install_snapshot` resets the election timer before it checks the term";
         SNAPSHOT_SENT:
             "`next_index` never backtracks into the snapshot, so the follower keeps receiving entries that it cannot match";
-        COMMAND_APPLIED_EVERYWHERE:
+        COMMAND_APPLIED_EVERYWHERE [Unrecorded]:
             "often a follower never catches up; or the log's length is used as its last index";
         SNAPSHOT_WRITTEN_ONCE: "every save rewrites the snapshot; use `save`, which keeps the existing one";
-        GET_STATE_RETURNS, REQUEST_ANSWERED:
+        GET_STATE_RETURNS, REQUEST_ANSWERED [Blocked]:
             "the lock is held while sending to the service, which is calling `snapshot`";
-        NO_PANIC: "a log index was used as a vector offset, or subtracting the snapshot's index underflowed";
+        NO_PANIC [IndexPanic]: "a log index was used as a vector offset, or subtracting the snapshot's index underflowed";
     }
     "2e" {
         READ_COVERS_WRITES:

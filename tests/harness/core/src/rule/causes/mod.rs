@@ -1,9 +1,14 @@
 //! The mistakes that usually violate each rule, by stage. The book's tables "Reading a failure" list the same ones.
 
-/// The table of a lab, in the order of its chapters' rows.
+/// The table of a lab, in the order of its chapters' rows. A row's conditions follow its rules, in brackets.
 macro_rules! causes {
-    ($($stage:literal { $($($rule:ident),+: $text:literal;)* })*) => {
-        &[$($(Cause { stage: $stage, rules: &[$(&crate::rule::$rule),+], text: $text },)*)*]
+    ($($stage:literal { $($($rule:ident),+ $([$($condition:ident),+])?: $text:literal;)* })*) => {
+        &[$($(Cause {
+            stage: $stage,
+            rules: &[$(&crate::rule::$rule),+],
+            conditions: &[$($(super::cause::Condition::$condition),+)?],
+            text: $text,
+        },)*)*]
     };
 }
 
@@ -13,6 +18,7 @@ mod lab3;
 mod lab4;
 
 use self::cause::Cause;
+pub(crate) use self::cause::Facts;
 use super::Rule;
 
 fn all() -> impl Iterator<Item = &'static Cause> {
@@ -20,14 +26,16 @@ fn all() -> impl Iterator<Item = &'static Cause> {
 }
 
 impl Rule {
-    /// The usual causes in `stage` or, if it has none, in the stage that introduces the rule.
-    pub(crate) fn usual_causes(self, stage: &str) -> Vec<&'static str> {
-        let own = || all().filter(|cause| cause.rules.iter().any(|rule| rule.id == self.id));
-        let first = own().find(|cause| cause.stage == stage).or(own().find(|cause| cause.stage < stage));
-        own()
-            .filter(|cause| first.is_some_and(|first| first.stage == cause.stage))
-            .map(|cause| cause.text)
-            .collect()
+    /// The usual causes in `stage` whose conditions hold in a run.
+    pub(crate) fn usual_causes(self, stage: &str, facts: Facts<'_>) -> Vec<&'static str> {
+        let is_listed =
+            |cause: &&Cause| cause.stage == stage && cause.rules.iter().any(|rule| rule.id == self.id);
+        let rows = Vec::from_iter(all().filter(is_listed));
+        let applies = |cause: &&&Cause| match cause.conditions {
+            [] => facts.is_checkpoint && rows.len() == 1,
+            conditions => conditions.iter().all(|condition| condition.holds(facts)),
+        };
+        rows.iter().filter(applies).map(|cause| cause.text).collect()
     }
 }
 
@@ -35,6 +43,7 @@ impl Rule {
 mod tests {
     use super::*;
     use crate::rule;
+    use crate::source_files::Part;
 
     #[test]
     fn each_chapter_lists_the_causes_of_its_stage() {
@@ -52,9 +61,27 @@ mod tests {
     }
 
     #[test]
-    fn causes_depend_on_the_stage() {
-        assert_ne!(rule::EXECUTED_ONCE.usual_causes("3b"), rule::EXECUTED_ONCE.usual_causes("3a"));
-        assert_eq!(rule::EXECUTED_ONCE.usual_causes("3c"), rule::EXECUTED_ONCE.usual_causes("3a"));
-        assert!(rule::safety("a course's own rule about a vote", "").usual_causes("2a").is_empty());
+    fn a_cause_needs_its_condition() {
+        let checkpoint = Facts { is_checkpoint: true, part: None, seen: "" };
+        let malformed = format!("{:?}", labrpc::codec::decode::<u64>(&[]));
+        let [overflow, decode] =
+            [(Part::Raft, "attempt to subtract with overflow"), (Part::Service, &malformed)]
+                .map(|(part, seen)| Facts { part: Some(part), seen, ..checkpoint });
+        for (rule, stage, facts, expected) in [
+            (rule::NO_PANIC, "2d", overflow, Some("a log index")),
+            (rule::NO_PANIC, "3b", overflow, None),
+            (rule::NO_PANIC, "3b", decode, Some("you decode")),
+            (rule::CLUSTER_GOES_ON, "3b", decode, None),
+            (rule::EXECUTED_ONCE, "3a", checkpoint, Some("there are no sessions")),
+            (rule::EXECUTED_ONCE, "3b", checkpoint, Some("the snapshot omits")),
+            (rule::EXECUTED_ONCE, "4b", Facts { is_checkpoint: false, ..checkpoint }, None),
+            (rule::CONTROLLER_RETURNS, "4c", checkpoint, None),
+            (rule::OPERATION_RETURNS, "3a", checkpoint, None),
+            (rule::safety("a course's own rule about a vote", ""), "2a", checkpoint, None),
+        ] {
+            let causes = rule.usual_causes(stage, facts);
+            assert_eq!(causes.len(), expected.iter().len(), "{rule} in {stage}: {causes:?}");
+            assert!(expected.is_none_or(|start| causes[0].starts_with(start)), "{causes:?}");
+        }
     }
 }
