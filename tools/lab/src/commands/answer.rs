@@ -11,7 +11,7 @@ use crate::kit::answers::{ARCHIVE, Answer, Answers, Task};
 use crate::kit::identity::{Course, IDENTITY, Identity};
 use crate::kit::{Code, Kit};
 use crate::lint::items;
-use crate::run::next_step::{Work, responsible_task};
+use crate::run::next_step::{Work, responsible_task, task_in_progress};
 use crate::run::saved_grades;
 use crate::show;
 use crate::terminal::{self, put};
@@ -23,8 +23,8 @@ Show a task's answer, or compare a stage with your code.
 The answers form one model solution of stages 2A to 3B, for self-study. A kit has them only if it was created with \
 --with-answers. This command never changes your files.
 
-Without arguments, it shows the answer to the task that you are working on: whole functions, with nothing from later \
-tasks. `cargo lab answer 2b 3` shows the answer to task 3 of 2B. `cargo lab answer 2b` compares your code with the model \
+Without arguments, it shows the answer to the task that you are working on: whole functions, with the new lines marked, \
+and the signatures of what they use from earlier answers. `cargo lab answer 2b 3` shows the answer to task 3 of 2B. `cargo lab answer 2b` compares your code with the model \
 solution at the end of 2B, function by function, so it reveals all of that stage's answers.";
 
 #[derive(Args, Debug)]
@@ -41,7 +41,13 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> 
     let answers = Answers::read(kit)?.ok_or_else(|| no_answers(kit))?;
     let (stage, number) = match &arguments.stage {
         Some(name) => match named_task(catalog, &name.to_lowercase())? {
-            Some(task) => (task.stage, arguments.task.or(Some(task.number))),
+            Some(task) if arguments.task.is_some_and(|number| number != task.number) => {
+                return Err(Error::Usage(format!(
+                    "{name} already names {task}\nFor another task, name only its stage: cargo lab answer {} TASK",
+                    task.stage
+                )));
+            }
+            Some(task) => (task.stage, Some(task.number)),
             None => (name.to_lowercase(), arguments.task),
         },
         None => current_task(catalog, kit, &answers).map(|task| (task.stage, Some(task.number)))?,
@@ -100,7 +106,10 @@ fn current_task(catalog: &Catalog, kit: &Kit, answers: &Answers) -> Result<Task,
     let stage = test.stage();
     tasks_of(answers, stage)?;
     let task = task_of(test)?;
-    responsible_task(catalog, &last, test).map(|_| task).ok_or_else(|| {
+    // A panic may come from any task, but the one being written is what the student has asked for.
+    let is_being_written =
+        task_in_progress(catalog, &last, stage).is_some_and(|written| written.task == test.task);
+    (is_being_written || responsible_task(catalog, &last, test).is_some()).then_some(task).ok_or_else(|| {
         Error::Usage(format!(
             "{} fails, but the cause may be in the code of any task\n\
              To see a task's answer, add its number: cargo lab answer {stage} TASK\n\

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use labgrading::{Catalog, HintLevels, Hints, Test};
+use labgrading::{Catalog, Evidence, HintLevels, Hints, Test};
 
 use crate::error::Error;
-use crate::kit::{Code, Kit, answers, hints};
-use crate::run::next_step::{Work, choose, failure, responsible_task, starts_task, teaches};
+use crate::kit::{Code, Kit, answers, chapters, hints};
+use crate::run::next_step::{
+    Version, Work, choose, failure, is_general, responsible_task, starts_task, teaches,
+};
 use crate::run::saved_grades::{self, SavedGrade, SavedGrades, read_note, write_note};
 use crate::run::{compile_error, traces};
 use crate::students::up_to_lab;
@@ -35,7 +37,7 @@ pub(super) enum Interface {
 
 /// A set of hints.
 struct Topic {
-    /// Its name in the heading, which is also its key in [`SHOWN`].
+    /// Its name in the heading.
     subject: String,
     levels: HintLevels,
     is_task: bool,
@@ -54,7 +56,15 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, name: Option<&str>) -> Result<()
     };
     match (compile_error::current(kit)?.filter(|build| is_in_the_way(&build.lab)), request) {
         (Some(build), _) => put(fitted(&build.error.hint(), terminal::width())),
-        (None, Some(request)) => put(next(catalog, kit, &last, request, Interface::Command)?),
+        (None, Some(request)) => {
+            if let Request::Obstacle(test) | Request::Test(test) = request
+                && let Some(grade) = failure(&last, test)
+                && !Version::read(catalog, kit, &[Code::STUDENT])?.produced(test.lab(), grade)
+            {
+                put("This result may be outdated: it is not from your current code.\n");
+            }
+            put(next(catalog, kit, &last, request, Interface::Command)?);
+        }
         (None, None) => put("No test failed when it was last graded, so there are no more hints.\n"),
     }
     Ok(())
@@ -71,13 +81,20 @@ pub(super) fn next(
     let (Request::Obstacle(test) | Request::Test(test) | Request::Task(test)) = request;
     let (id, width) = (&test.id, terminal::width());
     let failure = failure(last, test).filter(|_| !matches!(request, Request::Task(_)));
-    let mut text = failure.map(|failure| diagnosis(kit, test, failure)).unwrap_or_default();
+    let mut text =
+        failure.map(|failure| diagnosis(catalog, kit, test, failure, interface)).unwrap_or_default();
     let (topic, remark) = select(catalog, hints()?, last, request);
     text = fitted(&(text + &remark), width);
     let mut is_exhausted = failure.is_some();
     if let Some(Topic { subject, levels, is_task }) = &topic {
         let mut shown: BTreeMap<String, usize> = read_note(kit, SHOWN)?;
-        let count = shown.get(subject).map_or(1, |count| count + 1).min(levels.len());
+        // The general hints start over for a panic or a blocked thread at another line.
+        let key =
+            match failure.filter(|failure| is_general(failure) && matches!(request, Request::Obstacle(_))) {
+                Some(failure) => format!("{subject}: {}", failure.cause),
+                None => subject.clone(),
+            };
+        let count = shown.get(&key).map_or(1, |count| count + 1).min(levels.len());
         let how = match (interface, request) {
             (Interface::Command, _) => "Run again",
             (Interface::Watch, Request::Task(_)) => "Press t",
@@ -85,7 +102,7 @@ pub(super) fn next(
         };
         text += &describe(subject, &levels[..count], levels.len(), width, how);
         is_exhausted = count == levels.len();
-        shown.insert(subject.clone(), count);
+        shown.insert(key, count);
         write_note(kit, SHOWN, &shown)?;
         if *is_task {
             return Ok(if is_exhausted { text + &offer_answer(kit, test.stage(), test.task) } else { text });
@@ -99,7 +116,10 @@ pub(super) fn next(
         (None, None) if test.is_checkpoint => format!("{id} has no hints.\n"),
         (None, None) => format!("{id} needs the whole stage, and has no hints of its own.\n"),
     };
-    if let (Some(task), Some(Topic { subject, .. })) = (test.task, of_task(hints()?, test)) {
+    if let (Some(task), Some(Topic { subject, .. })) = (test.task, of_task(hints()?, test))
+// After a regression, `t` is for the task being written.
+&& (matches!(interface, Interface::Command) || !last.has_ever_passed(id))
+    {
         rest += &match interface {
             Interface::Command => {
                 format!("\nFor an outline of {subject}: cargo lab hint {}::task_{task}\n", test.stage())
@@ -139,16 +159,36 @@ fn find<'a>(catalog: &'a Catalog, last: &SavedGrades, name: &str) -> Option<Requ
         .or_else(|| of_stage().next().map(Request::Test))
 }
 
-/// The failure, and the usual causes of a violation of its rule, if it has any.
-fn diagnosis(kit: &Kit, test: &Test, failure: &SavedGrade) -> String {
+/// The failure, the usual causes that fit its run or else a link to all of them, and how to trace a wrong value.
+fn diagnosis(
+    catalog: &Catalog,
+    kit: &Kit,
+    test: &Test,
+    failure: &SavedGrade,
+    interface: Interface,
+) -> String {
     // Hints must still work if the trace is damaged.
-    let diagnosis = traces::kept(kit, test).ok().flatten().and_then(|(_, trace)| trace.diagnosis);
-    let causes = match &diagnosis.map(|diagnosis| diagnosis.causes).unwrap_or_default()[..] {
-        [] => String::new(),
+    let trace = traces::kept(kit, test).ok().flatten().map(|(_, trace)| trace);
+    let diagnosis = trace.as_ref().and_then(|trace| trace.diagnosis.as_ref());
+    let causes = match diagnosis.map_or(&[][..], |diagnosis| &diagnosis.causes) {
+        [] => {
+            let table = catalog.stage(test.stage()).and_then(|stage| chapters::causes_link(kit, stage));
+            table.map(|link| format!("For the usual causes, see {link}\n")).unwrap_or_default()
+        }
         [only] => format!("This usually means: {only}.\n"),
         several => format!("The usual causes are:\n  - {}\n", several.join("\n  - ")),
     };
-    format!("{} failed: {}\n{causes}", test.id, failure.summary)
+    // A timeout has no wrong value to start from.
+    let has_value = trace.as_ref().is_some_and(|trace| !trace.updates().is_empty())
+        && diagnosis.is_some_and(|diagnosis| !diagnosis.is_timeout);
+    let debugger = match interface {
+        _ if !has_value => String::new(),
+        Interface::Watch => "Press d, and click a wrong value to see the line that wrote it.\n".into(),
+        Interface::Command => {
+            format!("In `cargo lab play {}`, click a wrong value to see the line that wrote it.\n", test.id)
+        }
+    };
+    format!("{} failed: {}\n{causes}{debugger}", test.id, failure.summary)
 }
 
 /// The hints that answer a request, and a remark on how they relate to the failure.
@@ -168,7 +208,9 @@ fn select(
         let task = of_task(hints, test).filter(|_| !last.has_passed(&test.id));
         return (task.or_else(own), String::new());
     };
-    if teaches(test, failure) {
+    // A checkpoint often times out because its own rule was broken, although the report cites another.
+    let is_timeout = failure.evidence == Some(Evidence::Silence) && !is_general(failure);
+    if teaches(test, failure) || (is_named && is_timeout && test.is_checkpoint) {
         return (own(), String::new());
     }
     if let Some(own) = own().filter(|_| is_named) {
@@ -182,7 +224,11 @@ fn select(
     if let Some(task) = of_task(hints, test).filter(|_| starts_task(catalog, last, test, failure)) {
         return (Some(task), String::new());
     }
-    let Some(teacher) = teacher(catalog, hints, last, test, rule) else { return (None, String::new()) };
+    let Some(teacher) = teacher(catalog, hints, last, test, rule)
+        .filter(|teacher| !(is_timeout && test.is_checkpoint && last.has_passed(&teacher.id)))
+    else {
+        return (own().filter(|_| is_timeout), String::new());
+    };
     let remark = match last.has_passed(&teacher.id) {
         true => format!(
             "{} teaches this rule. It passes, so look for a case that it does not cover.\n",
@@ -298,6 +344,8 @@ mod tests {
             selected("2b::resends", &[("2b::resends", SavedGrade::violating("NO_PANIC", Line))]);
         assert_eq!(subject.unwrap(), "2b::resends");
         assert!(remark.contains("not about that failure"));
+        let timeout = [("2b::resends", SavedGrade::violating("AGREEMENT", Silence))];
+        assert_eq!(selected("2b::resends", &timeout), (Some("2b::resends".into()), String::new()));
     }
 
     #[test]

@@ -11,7 +11,7 @@ use crate::error::Error;
 use crate::exit::{FAILED, PASSED};
 use crate::kit::{Code, Kit, ungraded};
 use crate::run::grade::{Grade, Grades, is_reportable};
-use crate::run::next_step::{Work, choose};
+use crate::run::next_step::{Work, choose, set_focus};
 use crate::run::runner;
 use crate::run::saved_grades::{self, SavedGrades};
 use crate::show::{Reports, libtest};
@@ -146,6 +146,7 @@ pub(super) fn grade_and_save(
     }
     grades.keep_traces(kit)?;
     if code.is_students() {
+        set_focus(kit, None)?;
         let (last, changes) = saved_grades::update(catalog, kit, &binaries, &grades)?;
         if matches!(format, Format::Text(_)) {
             let next = Work::read(catalog, kit, &last, &[code])?

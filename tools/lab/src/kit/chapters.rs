@@ -21,17 +21,38 @@ pub(crate) struct Passage {
     pub(crate) start: usize,
 }
 
-/// The section of a test's task or, if it has no task, its description in the stage's reference.
-pub(crate) fn passage(kit: &Kit, stage: &Stage, test: &Test) -> Result<Passage, Error> {
-    let reference = format!("handouts/src/{}-rules.md", stage.id);
+/// What the student wants to read about.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    Task,
+    /// The test's own rule. If another section than its task's teaches that, it has a comment `<!-- teaches ID -->`.
+    Rule,
+}
+
+/// The page with a stage's rules, tests and usual causes of failure.
+fn rules_page(kit: &Kit, stage: &Stage) -> String {
+    let page = format!("handouts/src/{}-rules.md", stage.id);
+    if kit.root().join(&page).is_file() { page } else { stage.chapter.clone() }
+}
+
+/// The page and the anchor of a stage's table of usual causes. A course's own stage may have none.
+pub(crate) fn causes_link(kit: &Kit, stage: &Stage) -> Option<String> {
+    let page = rules_page(kit, stage);
+    let has_table = fs::read_to_string(kit.root().join(&page)).ok()?.contains("\n## Reading a failure");
+    has_table.then(|| format!("{page}#reading-a-failure"))
+}
+
+/// The section of a test's task or, if it has no task, its description among the stage's rules.
+pub(crate) fn passage(kit: &Kit, stage: &Stage, test: &Test, purpose: Purpose) -> Result<Passage, Error> {
+    let rules = rules_page(kit, stage);
     let page = Path::new(match (&*stage.id, test.task) {
         ("2a", Some(1)) => FIRST_PAGE,
-        (_, None) if kit.root().join(&reference).is_file() => &reference,
+        (_, None) => &rules,
         _ => &stage.chapter,
     });
     let text =
         fs::read_to_string(kit.root().join(page)).map_err(|error| Error::file("read", page, &error))?;
-    let mut passage = find(without_folds(&text), test);
+    let mut passage = find(without_folds(&text), test, purpose);
     passage.markdown += &format!(
         "\n\nThis is from {}. `cargo lab book` opens the whole book, with its pictures.",
         page.display()
@@ -39,9 +60,11 @@ pub(crate) fn passage(kit: &Kit, stage: &Stage, test: &Test) -> Result<Passage, 
     Ok(passage)
 }
 
-fn find(page: String, test: &Test) -> Passage {
+fn find(page: String, test: &Test, purpose: Purpose) -> Passage {
     let line_at = |from: usize, start: &str| page[from..].find(&format!("\n{start}")).map(|at| from + at + 1);
-    if let Some(start) = test.task.and_then(|task| line_at(0, &format!("## Task {task}:"))) {
+    let marker = line_at(0, &format!("<!-- teaches {} -->", test.id)).filter(|_| purpose == Purpose::Rule);
+    let marked = marker.and_then(|marker| Some(page[..marker].rfind("\n##")? + 1));
+    if let Some(start) = marked.or_else(|| line_at(0, &format!("## Task {}:", test.task?))) {
         let end = line_at(start, "## ").unwrap_or(page.len());
         return Passage { markdown: page[start..end].into(), start: 0 };
     }
@@ -100,7 +123,7 @@ mod tests {
         let (kit, catalog) = (Kit::at(root.clone(), root.join("target")), Catalog::load().unwrap());
         for test in &catalog.tests {
             let Passage { markdown, start } =
-                passage(&kit, catalog.stage(test.stage()).unwrap(), test).unwrap();
+                passage(&kit, catalog.stage(test.stage()).unwrap(), test, Purpose::Task).unwrap();
             let (id, top) = (&test.id, &markdown[start..]);
             let is_right = match test.task {
                 Some(1) if test.stage() == "2a" => top.starts_with(FIRST_TASK),
@@ -112,6 +135,12 @@ mod tests {
             };
             assert!(is_right, "{id} opens at: {}", top.lines().next().unwrap());
             assert!(!markdown.contains("<summary>") && !markdown.contains("Code outline"), "{id}");
+        }
+        for (id, heading) in [("2a::late_votes", "### Requesting and"), ("2b::figure_8_rule", "## Figure 8")]
+        {
+            let test = catalog.test(id).unwrap();
+            let passage = passage(&kit, catalog.stage(test.stage()).unwrap(), test, Purpose::Rule).unwrap();
+            assert!(passage.markdown.starts_with(heading), "{id}");
         }
     }
 }

@@ -7,7 +7,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::PathBuf;
 
-use labgrading::{Catalog, Class, Evidence, Stage, Unwritten};
+use labgrading::{Catalog, Class, Evidence, Stage, Test, Unwritten};
 use labtrace::report::{Report, Row, SectionKind};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -68,6 +68,9 @@ pub(crate) struct SavedGrade {
     /// For a test that reached a `todo!`, the rest of its report. Missing in files written by older kits.
     #[serde(default)]
     pub(crate) notes: Vec<String>,
+    /// True if the test fails, but has passed on earlier code. Missing in files written by older kits.
+    #[serde(default)]
+    pub(crate) is_regression: bool,
 }
 
 impl SavedGrade {
@@ -76,7 +79,12 @@ impl SavedGrade {
         Unwritten::parse(&self.summary).filter(|_| self.class == Some(Class::NotStarted))
     }
 
-    fn of(grade: &Grade, source: &str) -> SavedGrade {
+    /// True if the test applies to the servers, and did not pass.
+    pub(crate) fn is_open(&self) -> bool {
+        self.class.is_some_and(|class| class != Class::NotJudged)
+    }
+
+    pub(crate) fn of(grade: &Grade, source: &str) -> SavedGrade {
         let (failure, report) = (grade.failure(), grade.run.report.as_ref());
         let is_unwritten = grade.class() == Some(Class::NotStarted);
         SavedGrade {
@@ -91,6 +99,7 @@ impl SavedGrade {
             rule: report.and_then(|report| report.rule.clone()),
             is_skipped: grade.run.is_skipped,
             notes: report.filter(|_| is_unwritten).map(after_summary).unwrap_or_default(),
+            is_regression: false,
         }
     }
 }
@@ -125,8 +134,27 @@ impl SavedGrades {
     /// Replaces the grades of these tests. Labs that were not built keep their old grades.
     pub(crate) fn add(&mut self, binaries: &Binaries, grades: &Grades) {
         for grade in grades.0.iter().filter(|grade| is_built(binaries, grade)) {
-            self.tests.insert(grade.test.id.clone(), SavedGrade::of(grade, binaries.source(&grade.test)));
+            self.insert(&grade.test, SavedGrade::of(grade, binaries.source(&grade.test)));
         }
+    }
+
+    /// Replaces a test's grade, and records whether the new one is a regression.
+    pub(crate) fn insert(&mut self, test: &Test, grade: SavedGrade) {
+        // A student who restores the stage's skeleton starts over.
+        let is_reset = grade.unwritten().is_some_and(|todo| todo.is_of(test.stage()));
+        let is_regression = grade.is_open() && self.has_ever_passed(&test.id) && !is_reset;
+        self.tests.insert(test.id.clone(), SavedGrade { is_regression, ..grade });
+    }
+
+    /// True if the test has passed on some version of the code, or does not apply to the servers.
+    pub(crate) fn has_ever_passed(&self, id: &str) -> bool {
+        self.tests.get(id).is_some_and(|last| !last.is_open() || last.is_regression)
+    }
+
+    /// The same tests with the grades that `change` returns, if any.
+    pub(crate) fn filter_map(&self, change: impl Fn(&str, &SavedGrade) -> Option<SavedGrade>) -> SavedGrades {
+        let tests = self.tests.iter().filter_map(|(id, grade)| Some((id.clone(), change(id, grade)?)));
+        SavedGrades { tests: tests.collect(), completion: None }
     }
 
     /// The ID of the stage that was completed last, unless the student has edited a file since.
@@ -151,7 +179,7 @@ impl SavedGrades {
 
     /// True if the test applies to the servers and has not passed.
     pub(crate) fn is_open(&self, id: &str) -> bool {
-        !self.has_passed(id) && self.is_judged(id)
+        self.tests.get(id).is_none_or(SavedGrade::is_open)
     }
 
     /// False if the test could not check the servers.
@@ -185,21 +213,26 @@ pub(crate) struct Changes {
 impl Changes {
     /// Compares `grades` with earlier ones. `todos` are those in the current files.
     pub(crate) fn since(before: &SavedGrades, grades: &Grades, todos: &[Todo]) -> Changes {
-        let gets_further = |grade: &&Grade| {
-            let old = before.tests.get(&grade.test.id).and_then(SavedGrade::unwritten);
-            let new = grade.failure().and_then(|failure| Unwritten::parse(&failure.summary));
-            old.zip(new).is_some_and(|(old, new)| {
-                old.task != new.task && todos.iter().all(|todo| todo.text != old.task)
-            })
-        };
-        let ids = |is_meant: fn(&Grade, bool) -> bool| {
-            let changed = grades.0.iter().filter(|grade| is_meant(grade, before.has_passed(&grade.test.id)));
-            changed.map(|grade| grade.test.id.clone()).collect()
-        };
-        Changes {
-            green: ids(|grade, passed_before| grade.class().is_none() && !passed_before),
-            red: ids(|grade, passed_before| grade.class().is_some() && grade.is_judged() && passed_before),
-            further: grades.0.iter().find(gets_further).map(|grade| grade.test.id.clone()),
+        let mut changes = Changes::default();
+        grades
+            .0
+            .iter()
+            .for_each(|grade| changes.add(before, &grade.test.id, &SavedGrade::of(grade, ""), todos));
+        changes
+    }
+
+    /// Like [`Changes::since`], for one more grade.
+    pub(crate) fn add(&mut self, before: &SavedGrades, id: &str, grade: &SavedGrade, todos: &[Todo]) {
+        match before.has_passed(id) {
+            false if grade.class.is_none() => self.green.push(id.into()),
+            true if grade.is_open() => self.red.push(id.into()),
+            _ => {}
+        }
+        if let Some((old, new)) = before.tests.get(id).and_then(SavedGrade::unwritten).zip(grade.unwritten())
+            && old.task != new.task
+            && todos.iter().all(|todo| todo.text != old.task)
+        {
+            self.further.get_or_insert_with(|| id.into());
         }
     }
 }

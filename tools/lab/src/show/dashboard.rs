@@ -3,16 +3,19 @@
 use std::collections::BTreeSet;
 use std::iter;
 
-use labgrading::{Catalog, Class, Test};
+use labgrading::{Catalog, Class, Stage, Test};
 
 use super::grades::some;
-use super::warnings::and_more;
-use super::watch::WatchScreen;
+use super::watch::{WatchBody, WatchScreen};
+use crate::run::next_step::task_in_progress;
 use crate::run::saved_grades::SavedGrades;
 use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, clipped, fitted, painted, wrapped};
 
 /// The rows above and below the pane.
 const FRAME_ROWS: usize = 5;
+
+/// A horizontal rule shows a fact only if it has more columns than this for it.
+const FACT_MIN: usize = 10;
 
 pub(crate) fn pane_height(size: Size) -> usize {
     size.rows.saturating_sub(FRAME_ROWS).max(1)
@@ -20,10 +23,11 @@ pub(crate) fn pane_height(size: Size) -> usize {
 
 pub(crate) struct Dashboard<'a> {
     pub(crate) catalog: &'a Catalog,
+    /// The grades of all versions, which tell what has been written.
     pub(crate) saved: &'a SavedGrades,
-    /// The test whose stage and task are shown.
-    pub(crate) test: Option<&'a Test>,
-    pub(crate) results: &'a WatchScreen,
+    /// The stage whose progress is shown.
+    pub(crate) stage: &'a Stage,
+    pub(crate) screen: &'a WatchScreen<'a>,
     /// What the grader is doing, unless it is idle.
     pub(crate) progress: Option<&'a str>,
     /// The pane, without colours, and its first line that is shown.
@@ -38,36 +42,49 @@ impl Dashboard<'_> {
         let (width, height) = (size.columns, pane_height(size));
         // A report can quote the student's text, which must not control the terminal.
         let fit = |line: &str| clipped(&line.replace(char::is_control, " "), width);
-        let rule = |hidden: usize, side: &str, keys: &str| {
+        let rule = |style, fact: Option<String>, hidden: usize, side: &str, keys: &str| {
             let label = if hidden > 0 { format!(" {hidden} more {side} ({keys}) --") } else { String::new() };
-            fit(&format!("{label:->width$}"))
+            let room = width.saturating_sub(label.len());
+            let fact = fact
+                .filter(|_| room > FACT_MIN)
+                .map(|fact| clipped(&format!("{fact} "), room))
+                .unwrap_or_default();
+            let rest = width - fact.chars().count();
+            painted(style, fact) + &fit(&format!("{label:->rest$}"))
         };
         let pane = self.text.lines().skip(self.scroll).chain(iter::repeat("")).take(height).map(fit);
         let below = self.text.lines().count().saturating_sub(self.scroll + height);
         let (style, status) = self.status();
         let top = [
-            painted(STRONG, fit(&self.heading().unwrap_or_default())),
-            rule(self.scroll, "above", "up arrow"),
+            painted(STRONG, fit(&self.heading())),
+            rule(BAD, self.screen.regression(), self.scroll, "above", "up arrow"),
         ];
-        let bottom =
-            [rule(below, "below", "down arrow, Space"), painted(style, fit(&status)), fit(self.keys)];
+        let bottom = [
+            rule(DULL, self.screen.waiting(), below, "below", "down arrow, Space"),
+            painted(style, fit(&status)),
+            fit(self.keys),
+        ];
         top.into_iter().chain(pane).chain(bottom).take(size.rows).map(|line| line + "\n").collect()
     }
 
     /// Such as `2A leader election   task 2 of 4 [#>..]   3/30 tests   3/42 points`.
-    fn heading(&self) -> Option<String> {
-        let (test, saved) = (self.test?, self.saved);
-        let stage = self.catalog.stage(test.stage())?;
-        let all = Vec::from_iter(self.catalog.tests_of(&stage.id).filter(|test| saved.is_judged(&test.id)));
-        let passed = Vec::from_iter(all.iter().copied().filter(|test| saved.has_passed(&test.id)));
-        let open = BTreeSet::from_iter(
-            all.iter().filter(|test| saved.is_open(&test.id)).filter_map(|test| test.task),
-        );
-        let current = if saved.is_open(&test.id) { test.task } else { open.first().copied() };
-        let mark = |task| match open.contains(&task) {
-            false => '#',
-            true if current == Some(task) => '>',
-            true => '.',
+    fn heading(&self) -> String {
+        let (stage, grades) = (self.stage, &self.screen.grades);
+        let all =
+            Vec::from_iter(self.catalog.tests_of(&stage.id).filter(|test| self.saved.is_judged(&test.id)));
+        let passed = Vec::from_iter(all.iter().copied().filter(|test| grades.has_passed(&test.id)));
+        let current = task_in_progress(self.catalog, self.saved, &stage.id).and_then(|test| test.task);
+        let mark = |task| {
+            let ids = || all.iter().filter(|test| test.task == Some(task)).map(|test| &test.id);
+            if current == Some(task) {
+                '>'
+            } else if ids().any(|id| grades.tests.get(id).is_some_and(|grade| grade.is_regression)) {
+                '!'
+            } else if ids().all(|id| self.saved.has_ever_passed(id)) {
+                '#'
+            } else {
+                '.'
+            }
         };
         let bar = String::from_iter(
             BTreeSet::from_iter(all.iter().filter_map(|test| test.task)).into_iter().map(mark),
@@ -76,21 +93,24 @@ impl Dashboard<'_> {
         let [scored, possible] =
             [&passed, &all].map(|tests| tests.iter().map(|test| test.points).sum::<u32>());
         let (id, title) = (stage.id.to_uppercase(), &stage.title);
-        Some(format!(
+        format!(
             "{id} {title}   {task} [{bar}]   {}/{} tests   {scored}/{possible} points",
             passed.len(),
             all.len()
-        ))
+        )
     }
 
     fn status(&self) -> (anstyle::Style, String) {
-        let WatchScreen { error, changes, .. } = self.results;
+        let WatchScreen { body, changes, regressions, focus, .. } = self.screen;
+        let is_elsewhere = |test: &&Test| focus.is_none_or(|focus| focus.id != test.id);
         match self.progress {
             Some(progress) => (DULL, format!("Grading... {progress}")),
-            None if !error.is_empty() => {
+            None if matches!(body, WatchBody::Error(_)) => {
                 (BAD, "Your code cannot be run. Fix the first error, and save.".into())
             }
-            None if !changes.red.is_empty() => (BAD, self.regressions()),
+            None if regressions.first().is_some_and(is_elsewhere) => {
+                (BAD, "To see the regression, press l and then Enter.".into())
+            }
             None if !changes.green.is_empty() => (GOOD, format!("Now passing: {}", some(&changes.green, 1))),
             None if changes.further.is_some() => {
                 (GOOD, "Progress: the tests get past another `todo!`.".into())
@@ -98,23 +118,14 @@ impl Dashboard<'_> {
             None => (anstyle::Style::new(), "Save a file to rerun the tests.".into()),
         }
     }
-
-    /// Counts the tests that used to pass. Only the test that is shown is named.
-    fn regressions(&self) -> String {
-        let red = &self.results.changes.red;
-        match (self.test.filter(|test| red.contains(&test.id)), red.len()) {
-            (Some(test), count) => format!("Now failing: {}{}", test.id, and_more(count)),
-            (None, 1) => "1 other test has started to fail. Press l for the list.".into(),
-            (None, count) => format!("{count} other tests have started to fail. Press l for the list."),
-        }
-    }
 }
 
-/// A test's line in the list.
+/// A test's line in the list. It has a result only if `saved` has a grade for it.
 pub(crate) fn list_row(test: &Test, saved: &SavedGrades, has_cursor: bool) -> String {
     let result = match saved.tests.get(&test.id).map(|grade| grade.class) {
         Some(None) => "ok",
-        None | Some(Some(Class::NotStarted)) => "todo",
+        None => "",
+        Some(Some(Class::NotStarted)) => "todo",
         Some(Some(Class::NotJudged)) => "-",
         Some(_) => "FAIL",
     };

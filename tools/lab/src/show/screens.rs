@@ -367,28 +367,26 @@ fn a_part_of_a_trace() {
 fn a_watched_stage_never_takes_more_than_the_screen() {
     let catalog = sample_catalog();
     let changes = Changes { green: vec!["2b::append_table".into()], ..Changes::default() };
-    let next = "Next: 2b::sends_entries, task 4 of handouts/src/2b-log.md\n".to_owned();
     let warning = "labraft/src/raft.rs:80: `std::thread::sleep` blocks all servers in real time; use \
                    `labrpc::thread::sleep`";
+    let (grades, mut saved) = (grades(&catalog), SavedGrades::default());
+    grades.0.iter().for_each(|grade| saved.insert(&grade.test, SavedGrade::of(grade, "")));
+    let report = grades.reportable(catalog.test("2b::resends")).and_then(Grade::report).unwrap();
     let shown = WatchScreen {
         warnings: vec![warning.into()],
-        grades: Some(grades(&catalog)),
-        left: 3,
         changes,
-        chosen: catalog.test("2b::resends").cloned(),
-        next,
-        ..WatchScreen::default()
+        awaited_task: Some(6),
+        body: WatchBody::Report(report),
+        ..watch_screen(&catalog, &saved)
     };
-    let (piped, saved) =
-        (anstream::adapter::strip_str(&watched(&shown)).to_string(), &SavedGrades::default());
+    let piped = anstream::adapter::strip_str(&watched(&shown)).to_string();
     let text = &crate::terminal::fitted(&piped, WIDTH);
     check("screen-watch-piped", text);
-    let (test, results) = (catalog.tests.first(), &shown);
     let dashboard = super::dashboard::Dashboard {
         catalog: &catalog,
-        saved,
-        test,
-        results,
+        saved: &saved,
+        stage: shown.stage,
+        screen: &shown,
         progress: None,
         text,
         scroll: 2,
@@ -434,31 +432,44 @@ fn the_chosen_failure_comes_first_and_a_todo_needs_no_report() {
 }
 
 #[test]
-fn the_heading_and_the_status_line_of_watch_follow_the_chosen_test() {
-    let (catalog, mut saved) = (sample_catalog(), SavedGrades::default());
-    saved.tests.extend(catalog.tests_of("2b").map(|test| (test.id.clone(), SavedGrade::default())));
-    let failing = ["2b::refused_votes_keep_timer", "2b::old_append_after_newer"].map(String::from);
-    saved
-        .tests
-        .extend(failing.clone().map(|id| (id, SavedGrade::violating("ONLY_CONFLICTS_GO", Evidence::Act))));
-    let screen = |red: &[String]| {
-        let changes = Changes { red: red.into(), ..Changes::default() };
-        let (results, test) = (&WatchScreen { changes, ..WatchScreen::default() }, catalog.test(&failing[1]));
-        let (catalog, saved) = (&catalog, &saved);
-        super::dashboard::Dashboard {
-            catalog,
-            saved,
-            test,
-            results,
-            progress: None,
-            text: "",
-            scroll: 0,
-            keys: "",
-        }
-        .draw(Size::USUAL)
+fn the_heading_of_watch_shows_the_task_being_written_and_the_one_that_regressed() {
+    let (catalog, mut saved) = (&sample_catalog(), SavedGrades::default());
+    let written = catalog.tests_of("2b").filter(|test| test.task.is_some_and(|task| task < 6));
+    written.for_each(|test| saved.insert(test, SavedGrade::default()));
+    let failing =
+        ["2b::old_append_after_newer", "2b::refused_votes_keep_timer"].map(|id| catalog.test(id).unwrap());
+    failing
+        .iter()
+        .for_each(|test| saved.insert(test, SavedGrade::violating("ONLY_CONFLICTS_GO", Evidence::Act)));
+    let draw = |focus| {
+        let screen = &WatchScreen { focus, regressions: failing.into(), ..watch_screen(catalog, &saved) };
+        let (saved, stage) = (&saved, screen.stage);
+        dashboard::Dashboard { catalog, saved, stage, screen, progress: None, text: "", scroll: 0, keys: "" }
+            .draw(Size::USUAL)
     };
-    let both = screen(&failing);
-    assert!(both.contains("task 4 of 6 [##.>##]"), "{both}");
-    assert!(both.contains("Now failing: 2b::old_append_after_newer and 1 more"), "{both}");
-    assert!(screen(&failing[..1]).contains("1 other test has started to fail"));
+    let shown = draw(Some(failing[0]));
+    assert!(shown.contains("task 6 of 6 [##!!#>]") && !shown.contains("press l"), "{shown}");
+    assert!(shown.contains("Regression in task 4 of 2B: old_append_after_newer and 1 more"), "{shown}");
+    assert!(draw(catalog.test("2b::backs_up")).contains("To see the regression, press l"));
+}
+
+/// An empty screen of 2B.
+fn watch_screen<'a>(catalog: &'a Catalog, grades: &SavedGrades) -> WatchScreen<'a> {
+    let (task, focus, regressions, awaited_task, warnings, changes, banner, is_outdated) = Default::default();
+    let (stage, scope) = (catalog.stage("2b").unwrap(), catalog.tests_of("2b").collect());
+    let (grades, body) = (grades.clone(), WatchBody::Guidance(String::new()));
+    WatchScreen {
+        stage,
+        task,
+        focus,
+        scope,
+        regressions,
+        grades,
+        awaited_task,
+        warnings,
+        changes,
+        banner,
+        body,
+        is_outdated,
+    }
 }

@@ -1,55 +1,112 @@
-//! The results of `cargo lab watch`, and their text in a file or a pipe.
+//! The content of the screen of `cargo lab watch`, and its text in a file or a pipe.
 
-use labgrading::Test;
+use labgrading::{Stage, Test};
+use labtrace::report::Report;
 
 use super::changes;
-use crate::run::grade::{Grade, Grades};
-use crate::run::saved_grades::Changes;
-use crate::terminal::{BAD, DULL, GOOD, STRONG, painted};
+use super::warnings::and_more;
+use crate::run::saved_grades::{Changes, SavedGrades};
+use crate::terminal::{BAD, DULL, GOOD, STRONG, clipped, fitted, painted, rendered};
 
 /// The maximum number of changed tests to list.
 const CHANGES_SHOWN: usize = 4;
 
-/// The content of the screen after a change.
-#[derive(Default)]
-pub(crate) struct WatchScreen {
-    /// Why the code cannot be run: usually the compiler's errors.
-    pub(crate) error: String,
+const OUTDATED: &str = "Outdated: this is from before your last save. Your new code is being graded.";
+
+/// Everything in it is about the current code, except for an outdated body.
+pub(crate) struct WatchScreen<'a> {
+    /// The stage that the student is writing, and a checkpoint of the task.
+    pub(crate) stage: &'a Stage,
+    pub(crate) task: Option<&'a Test>,
+    /// The test that the body is about.
+    pub(crate) focus: Option<&'a Test>,
+    /// The tests that are being graded.
+    pub(crate) scope: Vec<&'a Test>,
+    /// The failing tests that have passed before, starting with the one to look at.
+    pub(crate) regressions: Vec<&'a Test>,
+    pub(crate) grades: SavedGrades,
+    /// The task for which the stage's long tests wait.
+    pub(crate) awaited_task: Option<u32>,
     /// Warnings about real clocks, threads and locks.
     pub(crate) warnings: Vec<String>,
-    /// The grades so far; `None` if the code cannot be run.
-    pub(crate) grades: Option<Grades>,
-    /// The number of tests that have yet to run.
-    pub(crate) left: usize,
     pub(crate) changes: Changes,
-    /// The test to work on.
-    pub(crate) chosen: Option<Test>,
-    pub(crate) next: String,
+    /// One line above a report.
+    pub(crate) banner: Option<String>,
+    pub(crate) body: WatchBody,
+    pub(crate) is_outdated: bool,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum WatchBody {
+    /// Why the code cannot be run: usually the compiler's errors.
+    Error(String),
+    Report(Report),
+    Guidance(String),
+}
+
+impl WatchScreen<'_> {
+    /// The main pane of the interactive screen.
+    pub(crate) fn text(&self, width: usize) -> String {
+        let warnings =
+            String::from_iter(self.warnings.iter().map(|warning| format!("warning: {warning}\n\n")));
+        let has_task =
+            matches!(self.body, WatchBody::Guidance(_)) && self.task.is_some() && self.focus.is_some();
+        let book = if has_task { "\n\nPress b to read this part of the book." } else { "" };
+        fitted(&warnings, width) + self.body_text(width).trim_end() + book
+    }
+
+    fn body_text(&self, width: usize) -> String {
+        let banner = if self.is_outdated { Some(OUTDATED) } else { self.banner.as_deref() };
+        banner.map(|banner| clipped(banner, width) + "\n").unwrap_or_default()
+            + &match &self.body {
+                WatchBody::Report(report) => rendered(report, width),
+                WatchBody::Error(text) | WatchBody::Guidance(text) => fitted(text, width),
+            }
+    }
+
+    /// Such as `Regression in task 4 of 2B: append_table and 2 more`.
+    pub(super) fn regression(&self) -> Option<String> {
+        let test = self.regressions.first()?;
+        let task = test.task.map(|task| format!("task {task} of ")).unwrap_or_default();
+        let (stage, more) = (test.stage().to_uppercase(), and_more(self.regressions.len()));
+        Some(format!("Regression in {task}{stage}: {}{more}", test.function()))
+    }
+
+    pub(super) fn waiting(&self) -> Option<String> {
+        Some(format!("{}'s long tests wait for task {}", self.stage.id.to_uppercase(), self.awaited_task?))
+    }
+
+    /// Such as `3 of 18 tests pass, 3 points, 12 still to run`.
+    fn tally(&self) -> String {
+        let grades = &self.grades;
+        let run = Vec::from_iter(self.scope.iter().filter(|test| grades.tests.contains_key(&test.id)));
+        let passed = Vec::from_iter(run.iter().filter(|test| grades.has_passed(&test.id)));
+        let judged = run.iter().filter(|test| grades.is_judged(&test.id)).count();
+        let (points, left) =
+            (passed.iter().map(|test| test.points).sum::<u32>(), self.scope.len() - run.len());
+        let left = if left > 0 { format!(", {left} still to run") } else { String::new() };
+        let style = if passed.len() == judged { GOOD } else { STRONG };
+        painted(style, format!("{} of {judged} tests pass, {points} points{left}", passed.len()))
+    }
 }
 
 pub(crate) fn watch_warnings(warnings: &[String]) -> String {
     warnings.iter().map(|warning| format!("{} {warning}\n", painted(DULL, "warning:"))).collect()
 }
 
-pub(crate) fn watched(watched: &WatchScreen) -> String {
-    let heading = match &watched.grades {
-        None => painted(BAD, "cannot be run"),
-        Some(Grades(grades)) => {
-            let passed = grades.iter().filter(|grade| grade.class().is_none()).count();
-            let judged = grades.iter().filter(|grade| grade.is_judged()).count();
-            let points: u32 = grades.iter().map(Grade::points).sum();
-            let style = if passed == judged { GOOD } else { STRONG };
-            let running =
-                if watched.left > 0 { format!(", {} still to run", watched.left) } else { String::new() };
-            painted(style, format!("{passed} of {judged} tests pass, {points} points{running}"))
-        }
+pub(crate) fn watched(screen: &WatchScreen<'_>) -> String {
+    let heading = if matches!(screen.body, WatchBody::Error(_)) {
+        painted(BAD, "cannot be run")
+    } else {
+        screen.tally()
     };
-    let warnings = watch_warnings(&watched.warnings);
-    let above = format!("{heading}\n{warnings}{}", changes(&watched.changes, CHANGES_SHOWN, usize::MAX));
-    let below = format!("{}Press q to quit. Saving a file reruns the tests.\n", watched.next);
-    let report =
-        watched.grades.as_ref().and_then(|grades| grades.reportable(watched.chosen.as_ref())?.failure());
-    let report = report.map(|failure| failure.report.as_str());
-    let body = String::from_iter(report.unwrap_or(&watched.error).lines().flat_map(|line| [line, "\n"]));
-    format!("{above}\n{body}\n{below}")
+    let facts = String::from_iter(
+        [screen.regression(), screen.waiting()].into_iter().flatten().map(|fact| fact + "\n"),
+    );
+    format!(
+        "{heading}\n{facts}{}{}\n{}\n\nPress q to quit. Saving a file reruns the tests.\n",
+        watch_warnings(&screen.warnings),
+        changes(&screen.changes, CHANGES_SHOWN, usize::MAX),
+        screen.body_text(usize::MAX).trim_end(),
+    )
 }

@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use crossterm::event::{self, Event as TerminalEvent};
 
+use super::guide::Update;
 use super::keys::{self, Key};
-use super::round::Update;
 
 pub(super) enum Event {
     Key(Key),

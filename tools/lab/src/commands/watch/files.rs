@@ -3,13 +3,13 @@
 //! With so few files, polling is cheap, works on every platform and file system, and avoids the dependencies of a file
 //! watcher.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use labgrading::file_hash;
 
 use crate::kit::{Code, Kit};
-use crate::students::{self, is_of_module};
+use crate::students;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -32,10 +32,9 @@ impl Snapshot {
         Snapshot { source: source(kit), graded }
     }
 
-    /// True if the graded files of `modules` are the same in both snapshots.
-    pub(super) fn has_same_code(&self, other: &Snapshot, modules: &BTreeSet<&str>) -> bool {
-        let is_included = |(path, _): &(&String, _)| modules.iter().any(|module| is_of_module(path, module));
-        self.graded.iter().filter(is_included).eq(other.graded.iter().filter(is_included))
+    /// True if the graded files are the same in both snapshots.
+    pub(super) fn has_same_code(&self, other: &Snapshot) -> bool {
+        self.graded == other.graded
     }
 }
 
@@ -50,6 +49,8 @@ pub(super) struct Poller<'a> {
     current: Snapshot,
     /// A change that only the last poll has seen.
     unconfirmed: Option<Snapshot>,
+    /// True if the files changed while the caller was reading them.
+    is_torn: bool,
     next_poll: Instant,
 }
 
@@ -59,6 +60,7 @@ impl<'a> Poller<'a> {
             kit,
             current: Snapshot::take(kit),
             unconfirmed: None,
+            is_torn: false,
             next_poll: Instant::now() + POLL_INTERVAL,
         }
     }
@@ -68,13 +70,20 @@ impl<'a> Poller<'a> {
         &self.current
     }
 
+    /// Call this after reading the files. If a save has interfered, the next polls report a change, even if that save
+    /// restores the same content.
+    pub(super) fn recheck(&mut self) {
+        self.is_torn = source(self.kit) != self.current.source;
+    }
+
     pub(super) fn time_to_next_poll(&self) -> Duration {
         self.next_poll.saturating_duration_since(Instant::now())
     }
 
     /// Reads the files, and returns true if they have changed.
     pub(super) fn poll(&mut self) -> bool {
-        let latest = (source(self.kit) != self.current.source).then(|| Snapshot::take(self.kit));
+        let latest =
+            (self.is_torn || source(self.kit) != self.current.source).then(|| Snapshot::take(self.kit));
         let confirmed = self.unconfirmed.take().filter(|earlier| Some(earlier) == latest.as_ref());
         self.unconfirmed = latest.filter(|_| confirmed.is_none());
         self.next_poll =
@@ -118,16 +127,14 @@ mod tests {
     }
 
     #[test]
-    fn only_the_graded_files_of_the_tested_modules_count_as_code() {
+    fn only_graded_files_count_as_code() {
         let (_folder, kit) = small_kit();
         let changes_code = |path: &str| {
             let before = Snapshot::take(&kit);
             write(&kit, path, "new");
-            !before.has_same_code(&Snapshot::take(&kit), &["labraft/src/raft"].into())
+            !before.has_same_code(&Snapshot::take(&kit))
         };
-        for path in
-            ["raft/notes.txt", "raft/.old/log.rs", "raft_old.rs", "#raft.rs#", "../../labkv/src/server.rs"]
-        {
+        for path in ["raft/notes.txt", "raft/.old/log.rs", "raft_old.rs", "#raft.rs#"] {
             assert!(!changes_code(&format!("labraft/src/{path}")), "{path}");
         }
         assert!(changes_code(RAFT));

@@ -1,11 +1,13 @@
 //! `cargo lab watch`: one screen for the student's loop of editing, grading and debugging.
 //!
 //! The main loop polls the files (`files.rs`), and takes keys, signals and results from one queue (`events.rs`).
-//! `scheduler.rs` starts and cancels the rounds of grading (`round.rs`). `session.rs` handles the keys (`keys.rs`), and
-//! `job.rs` runs the commands that they start. Without a terminal, each result is appended to the output instead.
+//! `guide/` decides what to run and what to show, and `scheduler.rs` starts and cancels the rounds of grading
+//! (`round.rs`). `session.rs` handles the keys (`keys.rs`), and `job.rs` runs the commands that they start.
+//! Without a terminal, each result is appended to the output instead.
 
 mod events;
 mod files;
+mod guide;
 mod job;
 mod keys;
 mod round;
@@ -19,14 +21,14 @@ use std::{io, thread};
 use labgrading::Catalog;
 
 use self::events::Event;
+use self::guide::Guide;
 use self::keys::Key;
-use self::round::Update;
 use self::scheduler::Scheduler;
-use self::session::Session;
+use self::session::{Session, publish_focus};
 use crate::error::Error;
 use crate::exit::PASSED;
-use crate::kit::Kit;
-use crate::show;
+use crate::kit::{Kit, answers};
+use crate::show::{self, WatchBody};
 use crate::terminal::full_screen::FullScreen;
 use crate::terminal::{self, Size, interrupt, put};
 
@@ -38,16 +40,18 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[String]) -> Result<u8, 
     let named = if names.is_empty() { Vec::new() } else { catalog.select(names)? };
     let (queue, events) = mpsc::channel();
     let result = thread::scope(|scope| {
-        let mut scheduler = Scheduler::new(scope, catalog, kit, named.clone(), queue.clone());
+        let mut scheduler = Scheduler::new(scope, catalog, kit, queue.clone());
+        let mut guide = Guide::new(catalog, named, answers::stages(kit));
+        scheduler.announce_version(&mut guide);
         if !(FullScreen::is_available() && terminal::can_rewrite()) {
             events::forward_quit(queue);
-            print_results(&mut scheduler, &events);
+            print_results(kit, &mut scheduler, guide, &events);
             return Ok(());
         }
         #[cfg(unix)]
         events::forward_signals(queue.clone())?;
         events::forward_terminal(queue);
-        match interact(&mut scheduler, Session::new(catalog, kit, named), &events) {
+        match interact(&mut scheduler, Session::new(catalog, kit, guide), &events) {
             // Closing the terminal is a way to quit.
             Err(_) if !FullScreen::is_available() => Ok(()),
             result => result,
@@ -56,15 +60,32 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[String]) -> Result<u8, 
     result.map(|()| PASSED).map_err(|error| Error::Kit(format!("cannot use the terminal: {error}")))
 }
 
-/// The main loop without an interactive screen.
-fn print_results(scheduler: &mut Scheduler<'_, '_>, events: &Receiver<Event>) {
+/// The main loop without an interactive screen. It prints each new report or next step, and the final count.
+fn print_results<'a>(
+    kit: &Kit,
+    scheduler: &mut Scheduler<'_, 'a>,
+    mut guide: Guide<'a>,
+    events: &Receiver<Event>,
+) {
+    let (mut warnings, mut body) = (0, None);
     while !interrupt::is_quitting() {
-        let next_poll = scheduler.poll_files();
-        scheduler.start_round();
-        match events.recv_timeout(next_poll) {
+        if scheduler.poll_files(&mut guide) {
+            (warnings, body) = (0, None);
+        }
+        scheduler.start_round(&guide);
+        let screen = guide.screen();
+        put(show::watch_warnings(&screen.warnings[warnings..]));
+        warnings = screen.warnings.len();
+        let has_results = matches!(screen.body, WatchBody::Error(_)) || !screen.grades.tests.is_empty();
+        let now = Some((screen.body.clone(), scheduler.running().is_some()));
+        if has_results && !screen.is_outdated && body != now {
+            publish_focus(kit, &screen);
+            put(format_args!("{}\n", show::watched(&screen)));
+            body = now;
+        }
+        match events.recv_timeout(scheduler.time_to_next_poll()) {
             Ok(Event::Key(Key::Quit)) => return,
-            Ok(Event::Update(Update::Warnings(warnings))) => put(show::watch_warnings(&warnings)),
-            Ok(Event::Update(Update::Results(results))) => put(format_args!("{}\n", show::watched(&results))),
+            Ok(Event::Update(update)) => scheduler.deliver(&mut guide, update),
             Ok(Event::RoundEnded) => scheduler.end_round(),
             _ => {}
         }
@@ -79,22 +100,19 @@ fn interact<'a>(
 ) -> io::Result<()> {
     let mut screen = FullScreen::new(interrupt::request);
     while !interrupt::is_quitting() && FullScreen::is_available() {
-        let next_poll = scheduler.poll_files();
-        if scheduler.start_round() {
-            session.begin_round();
+        if scheduler.poll_files(&mut session.guide) {
+            session.note_save();
         }
-        let queued = if scheduler.is_due() { "(another run is queued) " } else { "" };
-        let progress = scheduler.is_running().then(|| format!("{queued}{}", screen.status()));
+        scheduler.start_round(&session.guide);
+        let progress = scheduler.running().map(|version| {
+            let queued = if version == session.guide.version() { "" } else { "(another run is queued) " };
+            format!("{queued}{}", screen.status())
+        });
         screen.draw(session.frame(terminal::size().unwrap_or(Size::USUAL), progress.as_deref()))?;
-        let Ok(event) = events.recv_timeout(FRAME.min(next_poll)) else { continue };
+        let Ok(event) = events.recv_timeout(FRAME.min(scheduler.time_to_next_poll())) else { continue };
         match event {
             Event::Key(Key::Quit) => break,
-            Event::Key(Key::Plain(code)) => {
-                session.press(code);
-                if let Some(tests) = session.take_new_selection() {
-                    scheduler.select(tests);
-                }
-            }
+            Event::Key(Key::Plain(code)) => session.press(code),
             #[cfg(unix)]
             Event::Key(Key::Suspend) => {
                 // Compilers and tests would otherwise keep running, and cargo would hold the lock on the target folder
@@ -107,7 +125,10 @@ fn interact<'a>(
             Event::Continued => screen.resume(),
             Event::Resized => screen.invalidate(),
             Event::InputFailed(error) => return Err(error),
-            Event::Update(update) => session.update(update),
+            Event::Update(update) => {
+                scheduler.deliver(&mut session.guide, update);
+                session.refresh();
+            }
             Event::RoundEnded => scheduler.end_round(),
         }
     }

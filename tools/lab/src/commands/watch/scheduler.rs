@@ -1,18 +1,21 @@
-//! Decides when a round of grading starts, and cancels a round whose code has changed.
+//! Connects the guide to the files and the tests: announces saves, runs the batches that it asks for, and cancels a
+//! round whose code has changed.
 
 use std::panic;
-use std::sync::Arc;
 use std::sync::mpsc::Sender;
 use std::thread::{Scope, ScopedJoinHandle};
 use std::time::Duration;
 
-use labgrading::{Catalog, Test};
+use labgrading::Catalog;
 
 use super::events::Event;
 use super::files::Poller;
-use super::round::{Outcome, Round, Update};
-use crate::kit::Kit;
-use crate::show::WatchScreen;
+use super::guide::{Guide, Update};
+use super::round::Round;
+use crate::error::Error;
+use crate::kit::{Code, Kit};
+use crate::run::next_step::Version;
+use crate::run::saved_grades;
 use crate::terminal::interrupt;
 
 /// Runs one round at a time, on its own thread.
@@ -21,14 +24,10 @@ pub(super) struct Scheduler<'scope, 'a> {
     catalog: &'a Catalog,
     kit: &'a Kit,
     queue: Sender<Event>,
-    /// The tests to grade; empty for those that an edit may affect.
-    selected: Vec<&'a Test>,
     poller: Poller<'a>,
-    /// The current round, until the main loop has received its last event.
-    running: Option<Arc<Round<'a>>>,
-    thread: Option<ScopedJoinHandle<'scope, Outcome>>,
-    /// True if another round is needed.
-    is_due: bool,
+    /// The version of the current round, until the main loop has received its last event.
+    running: Option<Version>,
+    thread: Option<ScopedJoinHandle<'scope, ()>>,
 }
 
 impl<'scope, 'a> Scheduler<'scope, 'a> {
@@ -36,68 +35,64 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
         scope: &'scope Scope<'scope, 'a>,
         catalog: &'a Catalog,
         kit: &'a Kit,
-        selected: Vec<&'a Test>,
         queue: Sender<Event>,
     ) -> Scheduler<'scope, 'a> {
-        Scheduler {
-            scope,
-            catalog,
-            kit,
-            queue,
-            selected,
-            poller: Poller::new(kit),
-            running: None,
-            thread: None,
-            is_due: true,
-        }
+        Scheduler { scope, catalog, kit, queue, poller: Poller::new(kit), running: None, thread: None }
     }
 
-    pub(super) fn is_running(&self) -> bool {
-        self.running.is_some()
+    /// The version that is being graded, if any.
+    pub(super) fn running(&self) -> Option<&Version> {
+        self.running.as_ref()
     }
 
-    pub(super) fn is_due(&self) -> bool {
-        self.is_due
-    }
-
-    /// Grades these tests from the next round on.
-    pub(super) fn select(&mut self, tests: Vec<&'a Test>) {
-        (self.selected, self.is_due) = (tests, true);
-    }
-
-    /// Polls the files if it is time to, and returns the time until the next poll. Any change makes the saved grades out
-    /// of date, but only a change to its own code cancels the current round.
-    pub(super) fn poll_files(&mut self) -> Duration {
-        if self.poller.time_to_next_poll().is_zero() && self.poller.poll() {
-            self.is_due = true;
-            if self.running.as_ref().is_some_and(|round| round.is_outdated_by(self.poller.current())) {
-                interrupt::cancel();
-            }
-        }
+    pub(super) fn time_to_next_poll(&self) -> Duration {
         self.poller.time_to_next_poll()
     }
 
-    /// Starts a round if one is due and none is running. Returns true if it did.
-    pub(super) fn start_round(&mut self) -> bool {
-        if !self.is_due || self.is_running() {
+    /// Polls the files if it is time to, and returns true if they have changed. Any change makes the saved grades out of
+    /// date, but only a change to graded code cancels the current round.
+    pub(super) fn poll_files(&mut self, guide: &mut Guide<'a>) -> bool {
+        let before = self.poller.current().clone();
+        if !(self.time_to_next_poll().is_zero() && self.poller.poll()) {
             return false;
         }
-        interrupt::clear_cancellation();
-        (self.poller, self.is_due) = (Poller::new(self.kit), false);
-        match Round::new(self.catalog, self.kit, &self.selected, self.poller.current().clone()).map(Arc::new)
-        {
-            Ok(round) => {
-                self.running = Some(Arc::clone(&round));
-                let reporter = Reporter(self.queue.clone());
-                self.thread = Some(self.scope.spawn(move || round.run(&|update| reporter.publish(update))));
-            }
+        if self.running.is_some() && !before.has_same_code(self.poller.current()) {
+            interrupt::cancel();
+        }
+        self.announce_version(guide);
+        true
+    }
+
+    /// Tells the guide which version is on disk.
+    pub(super) fn announce_version(&mut self, guide: &mut Guide<'a>) {
+        let read = || -> Result<_, Error> {
+            Ok((Version::read(self.catalog, self.kit, &[Code::STUDENT])?, saved_grades::read(self.kit)?))
+        };
+        match read() {
+            Ok((version, stored)) => guide.save(version, stored),
             Err(error) => {
-                let screen = WatchScreen { error: error.to_string(), ..WatchScreen::default() };
-                let update = Update::Results(Box::new(screen));
-                self.queue.send(Event::Update(update)).expect("the main loop is the caller");
+                guide.save(Version::default(), guide.saved().clone());
+                guide.update(&Version::default(), Update::Failed(error.to_string()));
             }
         }
-        true
+        self.poller.recheck();
+    }
+
+    /// Starts the guide's next batch, unless a round is running.
+    pub(super) fn start_round(&mut self, guide: &Guide<'a>) {
+        let tests = if self.running.is_none() { guide.next_batch() } else { Vec::new() };
+        if !tests.is_empty() {
+            interrupt::clear_cancellation();
+            let round = Round::new(self.catalog, self.kit, tests, self.poller.current().clone());
+            let reporter = Reporter(self.queue.clone());
+            self.running = Some(guide.version().clone());
+            self.thread = Some(self.scope.spawn(move || round.run(&|update| reporter.publish(update))));
+        }
+    }
+
+    /// Handles [`Event::Update`].
+    pub(super) fn deliver(&self, guide: &mut Guide<'a>, update: Update) {
+        guide.update(self.running().expect("a round's updates precede its end"), update);
     }
 
     /// Handles [`Event::RoundEnded`].
@@ -115,8 +110,7 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
 
     fn join(&mut self) {
         if let Some(thread) = self.thread.take() {
-            let outcome = thread.join().unwrap_or_else(|payload| panic::resume_unwind(payload));
-            self.is_due |= outcome != Outcome::Finished;
+            thread.join().unwrap_or_else(|payload| panic::resume_unwind(payload));
         }
     }
 }

@@ -4,22 +4,19 @@ use std::collections::BTreeMap;
 use std::mem;
 
 use crossterm::event::KeyCode;
-use labgrading::{Catalog, Stage, Test};
-use labtrace::report::Report;
+use labgrading::{Catalog, Test};
 
+use super::guide::Guide;
 use super::job::Job;
-use super::round::Update;
 use crate::commands::hint::{self, Interface, Request};
 use crate::error::Error;
-use crate::kit::chapters::{self, Passage};
-use crate::kit::{Code, Kit};
+use crate::kit::Kit;
+use crate::kit::chapters::{self, Passage, Purpose};
 use crate::run::compile_error;
-use crate::run::grade::is_reportable;
-use crate::run::next_step::Work;
-use crate::run::saved_grades::{self, SavedGrades};
+use crate::run::next_step::{failure, set_focus, teaches};
 use crate::run::scenario::SEARCH_STAGES;
-use crate::show::WatchScreen;
 use crate::show::dashboard::{self, Dashboard};
+use crate::show::{WatchBody, WatchScreen};
 use crate::terminal::{self, Size};
 
 const KEYS: &str = "h hint  t task  d debug  s search  b book  l list";
@@ -48,22 +45,9 @@ enum Pane<'a> {
 pub(super) struct Session<'a> {
     catalog: &'a Catalog,
     kit: &'a Kit,
-    /// The tests that are graded; empty to follow the course.
-    selected: Vec<&'a Test>,
-    is_selection_new: bool,
-    /// The test that was chosen from the list, until it passes.
-    chosen: Option<&'a Test>,
-    /// The test to work on, and what to say if it has no report.
-    current: Option<&'a Test>,
-    guidance: String,
-    /// Announces the stage that the last edit has completed.
-    completion: String,
-    /// The current test before the last edit.
-    previous: Option<&'a Test>,
-    results: WatchScreen,
-    saved: SavedGrades,
-    /// The latest report of each failing test.
-    reports: BTreeMap<String, Report>,
+    /// After changing it, call [`Session::refresh`].
+    pub(super) guide: Guide<'a>,
+    screen: WatchScreen<'a>,
     pane: Pane<'a>,
     /// The first line of the pane that is shown, and the number that fit.
     scroll: usize,
@@ -71,33 +55,21 @@ pub(super) struct Session<'a> {
     jobs: BTreeMap<&'static str, Job>,
 }
 
+/// Makes `cargo lab hint` and `cargo lab answer` follow the screen.
+pub(super) fn publish_focus(kit: &Kit, screen: &WatchScreen<'_>) {
+    // If that folder cannot be written, the round reports it.
+    let _ = set_focus(kit, screen.focus);
+}
+
 impl<'a> Session<'a> {
-    pub(super) fn new(catalog: &'a Catalog, kit: &'a Kit, selected: Vec<&'a Test>) -> Session<'a> {
-        let (guidance, completion, results, saved, reports, jobs) = Default::default();
-        let mut session = Session {
-            catalog,
-            kit,
-            selected,
-            is_selection_new: false,
-            chosen: None,
-            current: None,
-            previous: None,
-            guidance,
-            completion,
-            results,
-            saved,
-            reports,
-            pane: Pane::Main,
-            scroll: 0,
-            height: 0,
-            jobs,
-        };
-        session.refresh();
-        session
+    pub(super) fn new(catalog: &'a Catalog, kit: &'a Kit, guide: Guide<'a>) -> Session<'a> {
+        let screen = guide.screen();
+        publish_focus(kit, &screen);
+        Session { catalog, kit, guide, screen, pane: Pane::Main, scroll: 0, height: 0, jobs: BTreeMap::new() }
     }
 
-    pub(super) fn begin_round(&mut self) {
-        self.previous = self.current;
+    pub(super) fn note_save(&mut self) {
+        self.refresh();
         // It was searching the old code.
         self.end_search();
         // The student may be reading these while typing, in an editor that saves automatically.
@@ -113,53 +85,16 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// The tests to grade, if a key has changed them since the last call.
-    pub(super) fn take_new_selection(&mut self) -> Option<Vec<&'a Test>> {
-        mem::take(&mut self.is_selection_new).then(|| self.selected.clone())
-    }
-
-    pub(super) fn update(&mut self, update: Update) {
-        match update {
-            Update::Warnings(warnings) => self.results.warnings = warnings,
-            Update::Built => self.results.error.clear(),
-            Update::Results(results) => {
-                for grade in results.grades.iter().flat_map(|grades| &grades.0) {
-                    match grade.report().filter(|_| is_reportable(grade)) {
-                        Some(report) => self.reports.insert(grade.test.id.clone(), report),
-                        None => self.reports.remove(&grade.test.id),
-                    };
-                }
-                self.results = *results;
-                self.refresh();
-            }
+    /// Brings the screen up to date with the guide.
+    pub(super) fn refresh(&mut self) {
+        let before = mem::replace(&mut self.screen, self.guide.screen());
+        if before.focus.map(|test| &test.id) != self.screen.focus.map(|test| &test.id) {
+            publish_focus(self.kit, &self.screen);
         }
-    }
-
-    /// Finds the test to work on.
-    fn refresh(&mut self) {
-        let found = saved_grades::read(self.kit).and_then(|saved| {
-            self.chosen = self.chosen.filter(|test| saved.is_open(&test.id));
-            let work = Work::read(self.catalog, self.kit, &saved, &[Code::STUDENT])?;
-            let next = if self.selected.is_empty() {
-                work.test()
-            } else {
-                work.test_among(self.selected.iter().copied())
-            };
-            self.current = self.chosen.or(next.and_then(|test| self.catalog.test(&test.id)));
-            self.completion = self.current.map(|_| work.completion("")).unwrap_or_default();
-            self.guidance = match self.current {
-                Some(test) => work.guidance(test),
-                None if self.selected.is_empty() => work.describe(""),
-                None => format!(
-                    "The selected tests pass. Press n to continue with the course.\n\n{}",
-                    work.describe("")
-                ),
-            };
-            Ok(saved)
-        });
-        match found {
-            Ok(saved) => self.saved = saved,
-            Err(error) => self.guidance = error.to_string(),
+        // A hint is about the result that it was asked for.
+        let is_new = before.body != self.screen.body || before.is_outdated != self.screen.is_outdated;
+        if is_new && matches!(self.pane, Pane::Main | Pane::Text(_)) {
+            self.show(Pane::Main);
         }
     }
 
@@ -167,14 +102,9 @@ impl<'a> Session<'a> {
         (self.pane, self.scroll) = (pane, 0);
     }
 
-    /// The current test or, if all have passed, the last one.
+    /// The test on the screen or, if there is none, the stage's last.
     fn position(&self) -> Option<&'a Test> {
-        let last = || self.catalog.tests.iter().rfind(|test| self.saved.has_passed(&test.id));
-        self.current.or(self.selected.last().copied()).or_else(last).or(self.catalog.tests.first())
-    }
-
-    fn stage_of(&self, test: &Test) -> &'a Stage {
-        self.catalog.stage(test.stage()).expect("every test has a stage")
+        self.screen.focus.or_else(|| self.catalog.tests_of(&self.screen.stage.id).last())
     }
 
     pub(super) fn press(&mut self, code: KeyCode) {
@@ -219,40 +149,33 @@ impl<'a> Session<'a> {
 
     /// Works on this test and grades its stage, or else follows the course again.
     fn choose(&mut self, test: Option<&'a Test>) {
-        let is_elsewhere =
-            test.map(Test::stage) != self.position().map(Test::stage) || !self.selected.is_empty();
-        if is_elsewhere {
-            self.selected = test.iter().flat_map(|test| self.catalog.tests_of(test.stage())).collect();
-            self.is_selection_new = true;
-        }
-        self.chosen = test;
+        self.guide.choose(test);
         self.refresh();
-        let passed = test.filter(|test| !is_elsewhere && self.saved.has_passed(&test.id));
+        let passed = test.filter(|test| self.guide.passes(test) && self.screen.grades.has_passed(&test.id));
         self.show(
             passed.map_or(Pane::Main, |test| Pane::Text(format!("{} passes: {}.", test.id, test.title))),
         );
     }
 
     fn pane_for(&mut self, key: char, test: &'a Test) -> Result<Option<Pane<'a>>, Error> {
+        let has_report = matches!(self.screen.body, WatchBody::Report(_));
         Ok(Some(match key {
-            'h' | 'd' | 's' if !self.results.error.is_empty() => {
+            'h' | 'd' | 's' if self.screen.is_outdated => {
+                Pane::Text("Your new code is being graded. Its result will appear here.".into())
+            }
+            'h' | 'd' | 's' if matches!(self.screen.body, WatchBody::Error(_)) => {
                 let hint =
                     compile_error::current(self.kit)?.filter(|_| key == 'h').map(|build| build.error.hint());
                 let text = hint.unwrap_or("Your code cannot be run yet.\n".into());
                 Pane::Text(text + "\nPress Esc to see the error.")
             }
-            'h' if self.reports.contains_key(&test.id) || self.saved.has_passed(&test.id) => {
-                Pane::Text(self.hint(Request::Obstacle(test))?)
-            }
-            'h' => Pane::Task(self.hint(Request::Obstacle(test))?),
-            't' => Pane::Task(self.hint(Request::Task(test))?),
-            'b' => {
-                Pane::Book { passage: chapters::passage(self.kit, self.stage_of(test), test)?, is_new: true }
-            }
-            'l' => Pane::List(test),
-            'd' if self.reports.contains_key(&test.id) => self.start("play", &test.id)?,
-            'd' => Pane::Text(format!("{} has no failing run to debug.", test.id)),
-            's' if self.current.is_some() && !self.reports.contains_key(&test.id) => {
+            'h' if has_report => Pane::Text(self.hint(Request::Obstacle(test))?),
+            'h' | 't' => Pane::Task(self.hint(Request::Task(self.task_beside(test).unwrap_or(test)))?),
+            'b' => Pane::Book { passage: self.passage(test)?, is_new: true },
+            'l' => Pane::List(self.screen.regressions.first().unwrap_or(&test)),
+            'd' if has_report => self.start("play", &test.id)?,
+            'd' => Pane::Text("There is no failing run to debug.".into()),
+            's' if self.screen.focus.is_some() && !has_report => {
                 Pane::Text(format!("{} has not failed, so there is nothing to search for yet.", test.id))
             }
             's' if SEARCH_STAGES.contains(&test.stage()) => self.start("search", test.stage())?,
@@ -264,8 +187,37 @@ impl<'a> Session<'a> {
         }))
     }
 
+    /// A checkpoint of the task that the student is writing, if `test` is not of that task and was not asked for.
+    fn task_beside(&self, test: &Test) -> Option<&'a Test> {
+        let is_incidental = self.guide.follows_course() || self.guide.saved().has_ever_passed(&test.id);
+        self.screen
+            .task
+            .filter(|task| is_incidental && (task.stage(), task.task) != (test.stage(), test.task))
+    }
+
+    /// The book's sections for `test` and for the task being written. The one more likely to hold the cause comes first.
+    fn passage(&self, test: &Test) -> Result<Passage, Error> {
+        let read = |test: &Test, purpose| {
+            chapters::passage(
+                self.kit,
+                self.catalog.stage(test.stage()).expect("every test has a stage"),
+                test,
+                purpose,
+            )
+        };
+        let is_own_rule = failure(&self.screen.grades, test).is_some_and(|grade| teaches(test, grade));
+        let shown = read(test, if is_own_rule { Purpose::Rule } else { Purpose::Task })?;
+        let Some(task) = self.task_beside(test) else { return Ok(shown) };
+        let written = read(task, Purpose::Task)?;
+        let [first, second] = if is_own_rule { [shown, written] } else { [written, shown] };
+        Ok(Passage {
+            markdown: format!("{}\n\n{}", first.markdown, &second.markdown[second.start..]),
+            ..first
+        })
+    }
+
     fn hint(&self, request: Request<'_>) -> Result<String, Error> {
-        hint::next(self.catalog, self.kit, &self.saved, request, Interface::Watch)
+        hint::next(self.catalog, self.kit, self.guide.saved(), request, Interface::Watch)
     }
 
     /// Starts a command. A search that is still running is only shown again.
@@ -283,53 +235,16 @@ impl<'a> Session<'a> {
         Ok(Pane::Job(command))
     }
 
-    fn main_text(&self, width: usize) -> String {
-        let WatchScreen { error, warnings, .. } = &self.results;
-        let report = self.current.and_then(|test| self.reports.get(&test.id));
-        let body = match report {
-            _ if !error.is_empty() => terminal::fitted(error, width),
-            Some(report) => terminal::rendered(report, width),
-            None => terminal::fitted(&self.guidance, width),
-        };
-        let warnings = String::from_iter(warnings.iter().map(|warning| format!("warning: {warning}\n\n")));
-        let news = match (self.current, report) {
-            _ if !error.is_empty() => String::new(),
-            (Some(test), Some(_)) if !self.completion.is_empty() => {
-                let (done, next) = (&self.completion, test.stage().to_uppercase());
-                format!("{done}\n{next} continues with this failure; press b to read about it.\n\n")
-            }
-            (_, Some(_)) => self.new_task().unwrap_or_default(),
-            _ if !self.completion.is_empty() => format!("{}\n", self.completion),
-            _ => String::new(),
-        };
-        terminal::fitted(&(warnings + &news), width) + &body
-    }
-
-    /// Announces the task that the last edit has reached, whose first failure would otherwise look like a regression.
-    fn new_task(&self) -> Option<String> {
-        let (previous, current) = (self.previous?, self.current?);
-        let (done, next) = (previous.task?, current.task?);
-        // A panic or a deadlock comes from code that the student has already written.
-        if self.saved.tests.get(&current.id).is_some_and(|grade| grade.is_line) {
-            return None;
-        }
-        let mut earlier =
-            self.catalog.tests_of(current.stage()).filter(|test| test.task.is_some_and(|task| task <= done));
-        (previous.stage() == current.stage() && !earlier.any(|test| self.saved.is_open(&test.id))).then(|| {
-            format!("Task {done} is complete. Task {next} starts with this failure; press b to read about it.\n\n")
-        })
-    }
-
     /// The whole screen. `progress` says what the grader is doing, unless it is idle.
     pub(super) fn frame(&mut self, size: Size, progress: Option<&str>) -> String {
-        let course = if self.selected.is_empty() && self.chosen.is_none() { "" } else { "  n course" };
+        let course = if self.guide.follows_course() { "" } else { "  n course" };
         let main_keys = format!("{KEYS}{course}  q quit");
-        let (mut shown, mut keys) = (self.position(), format!("Esc back  {main_keys}"));
+        let (mut stage, mut keys) = (self.screen.stage, format!("Esc back  {main_keys}"));
         self.height = dashboard::pane_height(size);
         let text = match self.pane {
             Pane::Main => {
                 keys = main_keys;
-                self.main_text(size.columns)
+                self.screen.text(size.columns)
             }
             Pane::Text(ref text) | Pane::Task(ref text) => terminal::fitted(text, size.columns),
             Pane::Book { ref passage, ref mut is_new } => {
@@ -348,17 +263,28 @@ impl<'a> Session<'a> {
                 let tests = || self.catalog.tests_of(cursor.stage());
                 let row = tests().position(|test| test.id == cursor.id).unwrap_or(0);
                 self.scroll = self.scroll.clamp((row + 1).saturating_sub(self.height), row);
-                (shown, keys) = (Some(cursor), LIST_KEYS.into());
-                tests().map(|test| dashboard::list_row(test, &self.saved, test.id == cursor.id)).collect()
+                (stage, keys) = (self.catalog.stage(cursor.stage()).unwrap_or(stage), LIST_KEYS.into());
+                tests()
+                    .map(|test| dashboard::list_row(test, &self.screen.grades, test.id == cursor.id))
+                    .collect()
             }
         };
         if keys.len() > size.columns {
             keys = format!("q quit  {keys}");
         }
         self.scroll = self.scroll.min(text.lines().count().saturating_sub(self.height));
-        let Session { catalog, ref saved, ref results, scroll, .. } = *self;
-        Dashboard { catalog, saved, test: shown, results, progress, text: &text, scroll, keys: &keys }
-            .draw(size)
+        let Session { catalog, ref screen, scroll, .. } = *self;
+        Dashboard {
+            catalog,
+            saved: self.guide.saved(),
+            stage,
+            screen,
+            progress,
+            text: &text,
+            scroll,
+            keys: &keys,
+        }
+        .draw(size)
     }
 }
 

@@ -15,14 +15,14 @@ enum Relevance {
     OwnViolation,
     /// In a checkpoint, a thread panicked or was blocked. That can also cause timeouts.
     FailedThread,
-    /// A test that needs the whole stage failed at a known line.
-    Line,
     /// A checkpoint timed out on a rule that it teaches.
     OwnTimeout,
     /// A checkpoint failed for another rule.
     OtherRule,
     /// A test that needs the whole stage failed.
     EndToEnd,
+    /// The test needs a task that the student has not started, but code that is already written panicked.
+    EarlyPanic,
     /// The test reached a `todo!`, or needs a task that the student has not started.
     Unwritten,
     NotRun,
@@ -39,10 +39,28 @@ pub(crate) fn choose<'a>(
     let started = last_started_task(catalog, saved, stage);
     open.filter(|test| test.stage() == stage).min_by_key(|test| {
         let grade = result(saved, test);
-        let relevance = grade.map_or(Relevance::NotRun, |grade| relevance(test, grade, started));
+        let is_written = task_of(test) <= started || is_task_started(catalog, saved, test);
+        let relevance = grade.map_or(Relevance::NotRun, |grade| relevance(test, grade, is_written));
         let evidence = grade.filter(|_| relevance != Relevance::Unwritten).and_then(|grade| grade.evidence);
         (relevance, evidence, task_of(test), failure(saved, test).is_none())
     })
+}
+
+/// A checkpoint of the task that the student is writing in a stage: the first that has never passed.
+pub(crate) fn task_in_progress<'a>(
+    catalog: &'a Catalog,
+    saved: &SavedGrades,
+    stage: &str,
+) -> Option<&'a Test> {
+    let checkpoints = catalog.tests.iter().filter(|test| test.stage() == stage && test.is_checkpoint);
+    checkpoints.filter(|test| !saved.has_ever_passed(&test.id)).min_by_key(|test| test.task)
+}
+
+/// True if `test` belongs to a task of which some checkpoint has passed, now or earlier.
+pub(crate) fn is_task_started(catalog: &Catalog, saved: &SavedGrades, test: &Test) -> bool {
+    let mut of_task =
+        catalog.tests_of(test.stage()).filter(|other| other.is_checkpoint && other.task == test.task);
+    of_task.any(|other| saved.has_ever_passed(&other.id))
 }
 
 /// True if the hints of `test` are about the rule that it violated when it got this grade.
@@ -64,8 +82,9 @@ pub(crate) fn responsible_task(catalog: &Catalog, saved: &SavedGrades, test: &Te
 /// True if a failure shows only that the task of `test` has not been started. A task without a `todo!` of its own starts
 /// with a timeout on whatever its checkpoints need first.
 pub(crate) fn starts_task(catalog: &Catalog, saved: &SavedGrades, test: &Test, grade: &SavedGrade) -> bool {
-    let is_started =
-        catalog.tests_of(test.stage()).any(|other| other.task >= test.task && saved.has_passed(&other.id));
+    let is_started = catalog
+        .tests_of(test.stage())
+        .any(|other| other.task >= test.task && saved.has_ever_passed(&other.id));
     grade.evidence == Some(Evidence::Silence) && !is_general(grade) && !is_started
 }
 
@@ -80,17 +99,18 @@ pub(crate) fn is_failure(class: Class) -> bool {
 }
 
 /// True for a failure that any test can have, such as a panic.
-fn is_general(grade: &SavedGrade) -> bool {
+pub(crate) fn is_general(grade: &SavedGrade) -> bool {
     grade.rule.as_ref().is_some_and(|rule| hints().is_ok_and(|hints| hints.general(rule).is_some()))
 }
 
-fn relevance(test: &Test, grade: &SavedGrade, started: u32) -> Relevance {
+fn relevance(test: &Test, grade: &SavedGrade, is_written: bool) -> Relevance {
     let is_timeout = grade.evidence == Some(Evidence::Silence);
     match teaches(test, grade) {
-        _ if grade.class == Some(Class::NotStarted) || task_of(test) > started => Relevance::Unwritten,
+        _ if grade.class == Some(Class::NotStarted) => Relevance::Unwritten,
+        _ if !is_written && grade.rule.as_deref() == Some("NO_PANIC") => Relevance::EarlyPanic,
+        _ if !is_written => Relevance::Unwritten,
         true if !is_timeout => Relevance::OwnViolation,
         _ if test.is_checkpoint && (grade.is_line || is_general(grade)) => Relevance::FailedThread,
-        _ if grade.is_line => Relevance::Line,
         true => Relevance::OwnTimeout,
         false if test.is_checkpoint => Relevance::OtherRule,
         false => Relevance::EndToEnd,
@@ -167,7 +187,8 @@ mod tests {
         let panic = || SavedGrade::violating("NO_PANIC", Line);
         let timeout = || ("resends", SavedGrade::violating("SENT_UNTIL_STORED", Silence));
         assert_eq!(chosen(6, &[timeout(), ("backs_up", panic())]), "backs_up");
-        assert_eq!(chosen(6, &[timeout(), ("basic_agree", panic())]), "basic_agree");
+        assert_eq!(chosen(6, &[timeout(), ("basic_agree", panic())]), "resends", "checkpoints come first");
+        assert_eq!(chosen(1, &[("applies_in_order", todo()), ("backs_up", panic())]), "backs_up");
         assert_eq!(chosen(5, &[timeout(), ("backs_up", panic()), ("basic_agree", panic())]), "resends");
     }
 
@@ -181,9 +202,10 @@ mod tests {
     }
 
     #[test]
-    fn a_todo_comes_after_the_failures_of_earlier_tasks_and_before_those_of_later_ones() {
+    fn a_todo_comes_after_the_failures_of_written_tasks_and_before_those_of_others() {
         let later = ("vote_restriction", SavedGrade::violating("UP_TO_DATE_VOTE", Act));
-        assert_eq!(chosen(4, &[("applies_in_order", todo()), later]), "applies_in_order");
+        let failures = [("applies_in_order", todo()), later];
+        assert_eq!([chosen(1, &failures), chosen(4, &failures)], ["applies_in_order", "vote_restriction"]);
         let earlier = ("silent_follower", SavedGrade::violating("LEADER_ELECTED", Silence));
         assert_eq!(chosen(1, &[("applies_in_order", todo()), earlier]), "silent_follower");
     }

@@ -4,30 +4,35 @@
 mod choice;
 #[cfg(test)]
 mod tests;
+mod version;
 mod wording;
 
-use std::collections::{BTreeMap, BTreeSet};
+use labgrading::{Catalog, Stage, Test};
 
-use labgrading::{Catalog, Class, Lab, Stage, Test};
-
-pub(crate) use self::choice::{choose, failure, is_failure, responsible_task, starts_task, teaches};
+pub(crate) use self::choice::{
+    choose, failure, is_failure, is_general, is_task_started, responsible_task, starts_task,
+    task_in_progress, teaches,
+};
+pub(crate) use self::version::Version;
 use crate::error::Error;
-use crate::kit::todos::{self, Todo, was_shipped_complete};
 use crate::kit::{Code, Kit, answers};
-use crate::run::saved_grades::{SavedGrade, SavedGrades};
+use crate::run::saved_grades::{SavedGrade, SavedGrades, read_note, write_note};
 
-/// The state of the student's work: the latest grades and the remaining `todo!`s.
+/// The file that names the test that `watch` shows.
+const FOCUS: &str = "focus.json";
+
+/// Makes `test` the next step of every command, for as long as it is open. With `None`, the grades alone decide.
+pub(crate) fn set_focus(kit: &Kit, test: Option<&Test>) -> Result<(), Error> {
+    write_note(kit, FOCUS, &test.map(|test| &test.id))
+}
+
+/// The state of the student's work: the latest grades and the current code.
 pub(crate) struct Work<'a> {
     catalog: &'a Catalog,
     last: &'a SavedGrades,
-    /// The `todo!`s of all stages.
-    todos: Vec<Todo>,
-    /// For each lab, the hashes of the current files.
-    sources: BTreeMap<String, Vec<String>>,
-    /// The labs whose code came with the kit.
-    given: BTreeSet<&'a str>,
-    /// The labs whose code is entirely replaced, as with `--raft reference`.
-    replaced: BTreeSet<&'a str>,
+    version: Version,
+    /// See [`set_focus`].
+    focus: Option<&'a Test>,
     /// The stage that the student has completed since the last edit, if any.
     completed: Option<&'a Stage>,
     /// True if the kit has answers for that stage.
@@ -35,6 +40,10 @@ pub(crate) struct Work<'a> {
 }
 
 impl<'a> Work<'a> {
+    pub(crate) fn new(catalog: &'a Catalog, last: &'a SavedGrades, version: Version) -> Work<'a> {
+        Work { catalog, last, version, focus: None, completed: None, has_answers: false }
+    }
+
     /// Finds the remaining `todo!`s. `last` contains the latest grades, which are up to date if they match the
     /// current files of one of `codes`.
     ///
@@ -47,32 +56,26 @@ impl<'a> Work<'a> {
         last: &'a SavedGrades,
         codes: &[Code],
     ) -> Result<Work<'a>, Error> {
-        let labs: BTreeSet<&str> = catalog.stages.iter().map(Stage::lab).collect();
-        let todos = todos::remaining(kit)?;
-        let sources = |lab: &str| {
-            let sources = codes.iter().map(|&code| kit.source(code, lab)).collect::<Result<_, Error>>()?;
-            Ok((lab.to_owned(), sources))
-        };
-        let labs_that = |are_meant: &dyn Fn(&Lab) -> bool| {
-            catalog.labs.iter().filter(|lab| are_meant(lab)).map(|lab| &*lab.id).collect()
-        };
+        let focus = read_note::<Option<String>>(kit, FOCUS)?.filter(|id| last.is_open(id));
+        let focus = focus.and_then(|id| catalog.test(&id));
         let completed = last.just_completed(kit)?.and_then(|id| catalog.stage(id));
-        Ok(Work {
-            catalog,
-            last,
-            sources: labs.into_iter().map(sources).collect::<Result<_, Error>>()?,
-            given: labs_that(&|lab| was_shipped_complete(kit, lab, &todos)),
-            replaced: labs_that(&|lab| codes.iter().all(|code| code.given_for(lab).is_some())),
-            completed,
-            has_answers: completed.is_some_and(|stage| answers::cover(kit, &stage.id)),
-            todos,
-        })
+        let has_answers = completed.is_some_and(|stage| answers::cover(kit, &stage.id));
+        Ok(Work { focus, ..Work::new(catalog, last, Version::read(catalog, kit, codes)?) }
+            .after(completed, has_answers))
+    }
+
+    /// The same work, just after the student has `completed` a stage.
+    pub(crate) fn after(self, completed: Option<&'a Stage>, has_answers: bool) -> Work<'a> {
+        Work { completed, has_answers, ..self }
     }
 
     /// The stage to work on: the first incomplete stage that is required or has been graded. `None` if there is none.
     ///
     /// A failure from before the last edit may already be fixed, so a failure on the current files takes precedence.
     pub(crate) fn stage(&self) -> Option<&'a Stage> {
+        if let Some(test) = self.focus {
+            return self.catalog.stage(test.stage());
+        }
         let has_failed = |last: &SavedGrade| last.class.is_some_and(is_failure);
         let is_old = |test: &Test, last: &SavedGrade| has_failed(last) && !self.is_fresh(test.lab(), last);
         let has_fresh_failure = self.catalog.tests.iter().any(|test| {
@@ -114,22 +117,8 @@ impl<'a> Work<'a> {
     /// of its tests fails.
     pub(crate) fn is_given(&self, stage: &Stage) -> bool {
         let has_failed = || self.last.of_stage(&stage.id).any(|last| last.class.is_some());
-        self.replaced.contains(stage.lab()) || (self.given.contains(stage.lab()) && !has_failed())
-    }
-
-    /// The tests that an edit may have affected: those of the current stage, and those of each stage with out-of-date
-    /// grades. Skips stages that have not been started.
-    pub(crate) fn affected(&self) -> Vec<&'a Test> {
-        let current =
-            self.stage().or_else(|| self.catalog.stages.iter().rfind(|stage| self.last.counts(stage)));
-        let is_affected = |stage: &&Stage| {
-            let is_old = |last: &SavedGrade| {
-                last.class != Some(Class::NotStarted) && !self.is_fresh(stage.lab(), last)
-            };
-            current.is_some_and(|current| current.id == stage.id) || self.last.of_stage(&stage.id).any(is_old)
-        };
-        let stages = self.catalog.stages.iter().filter(is_affected);
-        stages.flat_map(|stage| self.catalog.tests_of(&stage.id)).collect()
+        self.version.replaced.contains(stage.lab())
+            || (self.version.given.contains(stage.lab()) && !has_failed())
     }
 
     /// True if any grade is stale because the files have since changed.
@@ -145,17 +134,12 @@ impl<'a> Work<'a> {
 
     /// True if a grade matches the current files.
     fn is_fresh(&self, lab: &str, last: &SavedGrade) -> bool {
-        self.sources.get(lab).is_some_and(|sources| sources.contains(&last.source))
+        self.version.produced(lab, last)
     }
 
     /// The test to work on in the current stage.
     pub(crate) fn test(&self) -> Option<&'a Test> {
-        self.test_among(self.catalog.tests_of(&self.stage()?.id))
-    }
-
-    /// Like [`Work::test`], in the first stage of `tests` that is incomplete.
-    pub(crate) fn test_among(&self, tests: impl IntoIterator<Item = &'a Test>) -> Option<&'a Test> {
-        choose(self.catalog, self.last, tests)
+        self.focus.or_else(|| choose(self.catalog, self.last, self.catalog.tests_of(&self.stage()?.id)))
     }
 }
 

@@ -1,7 +1,9 @@
 //! Tests of the current stage, and of the text that describes the next step.
 
+use labgrading::Class;
+
 use super::*;
-use crate::kit::todos::todos_in;
+use crate::kit::todos::{Todo, todos_in};
 use crate::students::SourceFile;
 use crate::students::sample_catalog;
 
@@ -22,16 +24,13 @@ const TEXT: &str = "fn a() {\n    todo!(\"2A: one\")\n}\n// todo!(\"2B: no\")\nf
 
 fn work<'a>(catalog: &'a Catalog, last: &'a SavedGrades, text: &str) -> Work<'a> {
     let todos = todos_in(&SourceFile { path: "raft.rs".into(), text: text.into() });
-    Work {
-        catalog,
-        last,
-        todos,
-        sources: [("2".to_owned(), vec!["now".to_owned()])].into(),
-        given: BTreeSet::new(),
-        replaced: BTreeSet::new(),
-        completed: None,
-        has_answers: false,
-    }
+    let sources = [("2".to_owned(), vec!["now".to_owned()])].into();
+    Work::new(catalog, last, Version { sources, todos, ..Version::default() })
+}
+
+fn with_given<'a>(mut work: Work<'a>, labs: &[&str]) -> Work<'a> {
+    work.version.given = labs.iter().map(|&lab| lab.into()).collect();
+    work
 }
 
 #[test]
@@ -39,7 +38,7 @@ fn the_place_is_found_again_after_lines_have_moved() {
     let (catalog, grades) = (sample_catalog(), SavedGrades::default());
     let test = catalog.test("2b::start_appends").unwrap();
     let work = work(&catalog, &grades, TEXT);
-    assert_eq!(work.todos.iter().map(|todo| todo.line).collect::<Vec<_>>(), [2, 6, 10]);
+    assert_eq!(work.version.todos.iter().map(|todo| todo.line).collect::<Vec<_>>(), [2, 6, 10]);
     let reached = last(Some(Class::NotStarted), "write this next, in raft.rs:1:1: 2B: three");
     assert_eq!(work.todo_of(test, Some(&reached)).unwrap().line, 10);
     assert_eq!(work.todo_of(test, None).unwrap().line, 6);
@@ -61,7 +60,8 @@ fn nobody_is_sent_to_a_raft_that_is_replaced() {
         grades.tests.insert(test.id.clone(), last(None, ""));
     }
     grades.tests.insert("2a::re_election".into(), last(Some(Class::Liveness), "nothing came"));
-    let work = Work { replaced: ["2"].into(), ..work(&catalog, &grades, "") };
+    let mut work = work(&catalog, &grades, "");
+    work.version.replaced.insert("2".into());
     let text = work.describe(" --raft reference");
     assert!(
         text.starts_with("Next: 3a::") && text.ends_with("cargo lab test 3a --raft reference\n"),
@@ -125,21 +125,23 @@ fn results_from_older_code_complete_nothing() {
 }
 
 #[test]
-fn an_edit_affects_the_stages_that_were_graded_with_other_files() {
+fn every_command_follows_the_test_that_watch_shows() {
     let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
-    let old = |class| SavedGrade { source: "before".into(), ..last(class, "") };
-    for test in catalog.tests_of("2a") {
-        grades.tests.insert(test.id.clone(), old(None));
+    for id in ["2a::vote_table", "2b::resends"] {
+        grades.tests.insert(id.into(), last(Some(Class::Liveness), "nothing came"));
     }
-    grades.tests.insert("2b::resends".into(), last(Some(Class::Liveness), "nothing came"));
-    grades.tests.insert("2c::reload".into(), old(Some(Class::NotStarted)));
-    let stages = || {
-        let mut stages: Vec<&str> =
-            work(&catalog, &grades, "").affected().iter().map(|test| test.stage()).collect();
-        stages.dedup();
-        stages
-    };
-    assert_eq!(stages(), ["2a", "2b"]);
+    let work = Work { focus: catalog.test("2b::resends"), ..work(&catalog, &grades, "") };
+    assert!(work.describe("").starts_with("Next: 2b::resends, "));
+}
+
+#[test]
+fn a_todo_that_has_been_replaced_is_not_mistaken_for_the_next_one() {
+    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
+    let test = catalog.test("2b::start_appends").unwrap();
+    let reached = last(Some(Class::NotStarted), "write this next, in raft.rs:1:1: 2B: two");
+    grades.tests.insert(test.id.clone(), SavedGrade { source: "before".into(), ..reached });
+    assert!(work(&catalog, &grades, TEXT).guidance(test).contains("raft.rs:6\n"));
+    assert!(!work(&catalog, &grades, "todo!(\"2B: three\")").guidance(test).contains("todo!"));
 }
 
 #[test]
@@ -173,9 +175,8 @@ fn a_stage_that_another_one_needs_comes_first() {
 #[test]
 fn a_raft_that_came_with_the_kit_counts_as_complete() {
     let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
-    let next = |grades: &SavedGrades| {
-        Work { given: ["2"].into(), ..work(&catalog, grades, "todo!(\"3A: all\")") }.describe("")
-    };
+    let next =
+        |grades: &SavedGrades| with_given(work(&catalog, grades, "todo!(\"3A: all\")"), &["2"]).describe("");
     assert!(next(&grades).starts_with("Next: 3a::"));
     grades.tests.insert("2b::resends".into(), last(Some(Class::Liveness), "nothing came"));
     assert!(next(&grades).starts_with("Next: 2b::resends"));
@@ -203,7 +204,7 @@ fn the_stage_that_was_just_completed_is_named_with_its_score() {
         .insert(catalog.tests_of("2d").next().unwrap().id.clone(), last(Some(Class::Safety), "wrong"));
     let text = |grades: &SavedGrades, completed| {
         let mut work = Work { completed: catalog.stage(completed), ..work(&catalog, grades, "") };
-        work.sources.insert("3".into(), vec!["now".into()]);
+        work.version.sources.insert("3".into(), vec!["now".into()]);
         work.describe("")
     };
     let points: u32 = catalog.tests_of("3a").map(|test| test.points).sum();
@@ -254,7 +255,8 @@ fn the_next_step_follows_the_report_and_names_no_hints_about_another_rule() {
 fn a_stage_with_several_files_begins_in_the_one_that_it_names() {
     let (catalog, grades) = (sample_catalog(), SavedGrades::default());
     let todo = |name| Todo { path: format!("labshard/src/{name}.rs"), line: 1, text: "4B: all".into() };
-    let work = Work { todos: vec![todo("controller"), todo("shards")], ..work(&catalog, &grades, "") };
+    let mut work = work(&catalog, &grades, "");
+    work.version.todos = vec![todo("controller"), todo("shards")];
     assert_eq!(work.todo_of(catalog.tests_of("4b").next().unwrap(), None), Some(&todo("shards")));
 }
 
@@ -263,8 +265,8 @@ fn optional_stages_are_not_begun_by_an_edit_nor_offered_if_they_are_given() {
     let (mut catalog, mut grades) = (sample_catalog(), SavedGrades::default());
     catalog.stages.iter_mut().for_each(|stage| stage.is_further = stage.id != "2a");
     grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
-    let work = Work { given: ["2", "3"].into(), ..work(&catalog, &grades, "") };
-    assert!(work.affected().iter().all(|test| test.stage() == "2a"));
+    let work = with_given(work(&catalog, &grades, ""), &["2", "3"]);
+    assert!(work.stage().is_none());
     let text = work.describe("");
     assert!(text.contains("test 4a starts") && text.matches("optional").count() == 1, "{text}");
 }

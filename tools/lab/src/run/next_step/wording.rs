@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use labgrading::{Class, Stage, Test};
 
-use super::{Work, is_failure, open_tests, teaches};
+use super::{Work, open_tests, teaches};
 use crate::kit::todos::Todo;
 use crate::run::saved_grades::SavedGrade;
 use crate::run::scenario::SEARCH_STAGES;
@@ -69,24 +69,29 @@ impl Work<'_> {
 
     /// What `watch` says about a test that has no report.
     pub(crate) fn guidance(&self, test: &Test) -> String {
-        let last = self.last.tests.get(&test.id);
-        let reached = last
-            .and_then(SavedGrade::unwritten)
-            .filter(|_| last.is_some_and(|last| self.is_fresh(test.lab(), last)));
-        let todo = self.todo_of(test, last).map(|todo| (format!("{}:{}", todo.path, todo.line), &*todo.text));
-        let state = match reached.map(|todo| (todo.place.to_owned(), todo.task)).or(todo) {
-            _ if last.is_some_and(|last| last.class.is_some_and(is_failure)) => {
-                "It failed when it was last graded.".into()
-            }
-            Some((place, task)) => format!("Replace the `todo!` at {place}\n      {task}"),
+        let state = match self.blocking_todo(test) {
+            Some((location, task)) => format!("Replace the `todo!` at {location}\n      {task}"),
             None => "It has not run on your current code yet.".into(),
         };
         let notes = self.notes(test).join("\n");
         let gap = if notes.is_empty() { "" } else { "\n\n" };
-        format!(
-            "Next: {}\n      {}\n\n{state}{gap}{notes}\n\nPress b to read this part of the book.",
-            test.id, test.title
-        )
+        let chapter = self.catalog.stage(test.stage()).map_or("", |stage| &stage.chapter);
+        let task = test.task.map(|task| format!("task {task} of ")).unwrap_or_default();
+        format!("Next: {}, {task}{chapter}\n      {}\n\n{state}{gap}{notes}", test.id, test.title)
+    }
+
+    /// The location and the text of the `todo!` that a test last reached, if it is still there. In a stage that has never
+    /// been graded, that of its first one.
+    pub(crate) fn blocking_todo(&self, test: &Test) -> Option<(String, &str)> {
+        let last = self.last.tests.get(&test.id);
+        let todo = match last.zip(last.and_then(SavedGrade::unwritten)) {
+            Some((last, reached)) if self.is_fresh(test.lab(), last) => {
+                return Some((reached.place.into(), reached.task));
+            }
+            Some((_, reached)) => self.version.todos.iter().find(|todo| todo.text == reached.task),
+            None => self.todo_of(test, None).filter(|_| self.last.of_stage(test.stage()).next().is_none()),
+        };
+        todo.map(|todo| (format!("{}:{}", todo.path, todo.line), &*todo.text))
     }
 
     /// What else the run that reached a `todo!` has shown, unless the files have changed since.
@@ -150,7 +155,7 @@ impl Work<'_> {
     /// main file.
     pub(super) fn todo_of(&self, test: &Test, remembered: Option<&SavedGrade>) -> Option<&Todo> {
         let stage = self.catalog.stage(test.stage())?;
-        let todos = self.todos.iter().filter(|todo| todo.is_of(stage));
+        let todos = self.version.todos.iter().filter(|todo| todo.is_of(stage));
         let unwritten = remembered.and_then(SavedGrade::unwritten);
         let reached = |todo: &&Todo| unwritten.is_some_and(|unwritten| unwritten.task == todo.text);
         todos.clone().find(reached).or_else(|| todos.min_by_key(|todo| todo.path != stage.file))

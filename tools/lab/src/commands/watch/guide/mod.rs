@@ -1,0 +1,296 @@
+//! The decisions of `watch`, as a state machine that takes saves and results. It does no I/O.
+//!
+//! Every result belongs to one version of the code. After a save, only the report or the error that was on the screen
+//! survives, marked as outdated, until a result of the new code replaces it.
+//!
+//! This file decides what to show, `plan.rs` what to run next, and `view.rs` how to word it.
+
+mod plan;
+#[cfg(test)]
+mod tests;
+mod view;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use labgrading::{Catalog, Evidence, Stage, Test};
+use labtrace::report::Report;
+
+use crate::run::next_step::{Version, Work, choose, is_task_started, task_in_progress, teaches};
+use crate::run::saved_grades::{Changes, SavedGrade, SavedGrades};
+
+/// What a round of grading has found out about its version of the code.
+pub(super) enum Update {
+    /// The lint's warnings, which may explain a test that never ends.
+    Warnings(Vec<String>),
+    /// The code compiles.
+    Built,
+    /// Why the code cannot be run: usually the compiler's errors.
+    Failed(String),
+    Graded(Vec<TestResult>),
+}
+
+pub(super) struct TestResult {
+    pub(super) id: String,
+    pub(super) grade: SavedGrade,
+    pub(super) report: Option<Report>,
+}
+
+/// The test on the screen, with the result that is shown for it.
+struct Shown<'a> {
+    test: &'a Test,
+    grade: SavedGrade,
+    report: Option<Report>,
+    is_outdated: bool,
+}
+
+/// What has happened since the last save.
+#[derive(Default)]
+struct News<'a> {
+    warnings: Vec<String>,
+    changes: Changes,
+    /// The test that was on the screen, and now passes.
+    fixed: Option<&'a Test>,
+    completed: Option<&'a Stage>,
+    /// True if the error comes from this version.
+    has_failed: bool,
+}
+
+pub(super) struct Guide<'a> {
+    catalog: &'a Catalog,
+    /// The stages for which the kit has answers.
+    answers: BTreeSet<String>,
+    /// The tests to grade; empty to follow the course.
+    selected: Vec<&'a Test>,
+    /// The test that was chosen from the list, until it passes.
+    chosen: Option<&'a Test>,
+    version: Version,
+    /// The latest grade of each test, on any version.
+    saved: SavedGrades,
+    /// The tests that this session has run on this version, with their reports.
+    reports: BTreeMap<String, Option<Report>>,
+    /// The stage that the student is writing. A regression in another one does not change it.
+    stage: &'a Stage,
+    /// True until that stage is complete for the first time.
+    is_stage_new: bool,
+    shown: Option<Shown<'a>>,
+    error: Option<String>,
+    news: News<'a>,
+}
+
+impl<'a> Guide<'a> {
+    pub(super) fn new(catalog: &'a Catalog, selected: Vec<&'a Test>, answers: BTreeSet<String>) -> Guide<'a> {
+        let (chosen, version, saved, reports, shown, error, news) = Default::default();
+        let (stage, is_stage_new) = (&catalog.stages[0], false);
+        Guide {
+            catalog,
+            answers,
+            selected,
+            chosen,
+            version,
+            saved,
+            reports,
+            stage,
+            is_stage_new,
+            shown,
+            error,
+            news,
+        }
+    }
+
+    /// The code has changed. `stored` has the grades on disk, to which other commands may have added.
+    pub(super) fn save(&mut self, version: Version, mut stored: SavedGrades) {
+        self.version = version;
+        let mut reports = std::mem::take(&mut self.reports);
+        // An edit to one lab leaves the results of earlier labs valid.
+        reports.retain(|id, _| self.catalog.test(id).is_some_and(|test| self.current_grade(test).is_some()));
+        stored.tests.extend(reports.keys().map(|id| (id.clone(), self.saved.tests[id].clone())));
+        (self.saved, self.reports, self.news) = (stored, reports, News::default());
+        if let Some(shown) = &mut self.shown {
+            shown.is_outdated |= !self.reports.contains_key(&shown.test.id);
+            // An error has taken its place, so it must not come back.
+            shown.report.take_if(|_| self.error.is_some());
+        }
+        self.decide();
+    }
+
+    /// Takes an update from a round that began on `version`. One about older code is dropped.
+    pub(super) fn update(&mut self, version: &Version, update: Update) {
+        if *version != self.version {
+            return;
+        }
+        match update {
+            Update::Warnings(warnings) => {
+                let new = warnings.into_iter().filter(|warning| !self.news.warnings.contains(warning));
+                self.news.warnings.extend(Vec::from_iter(new));
+            }
+            Update::Built => (self.error, self.news.has_failed) = (None, false),
+            Update::Failed(error) => (self.error, self.news.has_failed) = (Some(error), true),
+            Update::Graded(results) => results.into_iter().for_each(|result| self.record(result)),
+        }
+        self.decide();
+    }
+
+    /// Works on this test, or else follows the course again.
+    pub(super) fn choose(&mut self, test: Option<&'a Test>) {
+        if test.is_none_or(|test| !self.is_in_scope(test)) {
+            self.selected = test.iter().flat_map(|test| self.catalog.tests_of(test.stage())).collect();
+            // The error may be in a lab that these tests do not need.
+            (self.is_stage_new, self.error, self.news.has_failed) = (false, None, false);
+        }
+        (self.chosen, self.shown, self.news.fixed, self.news.completed) = (test, None, None, None);
+        self.decide();
+    }
+
+    fn record(&mut self, TestResult { id, grade, report }: TestResult) {
+        // The build may have picked up a save that has not been announced yet.
+        if let Some(test) = self.catalog.test(&id).filter(|test| self.version.produced(test.lab(), &grade)) {
+            self.news.changes.add(&self.saved, &id, &grade, &self.version.todos);
+            self.saved.insert(test, grade);
+            self.reports.insert(id, report);
+        }
+    }
+
+    fn decide(&mut self) {
+        self.follow_stage();
+        self.chosen = self.chosen.filter(|test| !self.passes(test));
+        if let Some(fixed) = self.shown.as_ref().map(|shown| shown.test).filter(|test| self.passes(test)) {
+            (self.shown, self.news.fixed) =
+                (None, Some(fixed).filter(|test| self.saved.has_passed(&test.id)));
+        }
+        if let Some(test) = self.test_to_show() {
+            let (grade, report) = (self.saved.tests[&test.id].clone(), self.reports[&test.id].clone());
+            self.shown = Some(Shown { test, grade, report, is_outdated: false });
+        }
+        // With nothing left to build, no round would clear the error of an earlier version.
+        if !self.news.has_failed && self.next_batch().is_empty() {
+            self.error = None;
+        }
+    }
+
+    /// Moves on to the first stage with a test that has never passed, unless the current one awaits its completion.
+    fn follow_stage(&mut self) {
+        let tests = || self.catalog.tests_of(&self.stage.id);
+        if self.is_stage_new && tests().all(|test| self.passes(test)) {
+            self.news.completed = Some(self.stage);
+        } else if self.is_stage_new && self.has_been_written(self.stage) {
+            return;
+        }
+        // Neither regressions nor the age of a grade say which stage the student is writing.
+        let best = self.saved.filter_map(|_, grade| match grade.is_regression {
+            true => Some(SavedGrade::default()),
+            false => Some(SavedGrade { source: String::new(), ..grade.clone() }),
+        });
+        let selected = self.selected.iter().find(|test| best.is_open(&test.id)).or(self.selected.last());
+        let id = selected.map(|test| test.stage());
+        let id = id.or_else(|| Some(&Work::new(self.catalog, &best, self.version.clone()).stage()?.id));
+        let last = || self.catalog.stages.iter().rfind(|stage| best.counts(stage));
+        self.stage = id.and_then(|id| self.catalog.stage(id)).or_else(last).unwrap_or(self.stage);
+        self.is_stage_new = !self.has_been_written(self.stage);
+    }
+
+    fn has_been_written(&self, stage: &Stage) -> bool {
+        self.catalog.tests_of(&stage.id).all(|test| self.saved.has_ever_passed(&test.id))
+    }
+
+    /// The test whose current result belongs on the screen. `None` leaves the screen as it is.
+    fn test_to_show(&self) -> Option<&'a Test> {
+        if let Some(chosen) = self.chosen {
+            return self.result(chosen).map(|_| chosen);
+        }
+        let Some(Shown { test, grade: before, report, is_outdated }) = &self.shown else {
+            return self.best_test();
+        };
+        let grade = self.result(test)?;
+        let is_being_read = report.is_some() && (!is_outdated || grade.rule == before.rule);
+        // Any other new failure may be a side effect, which another checkpoint explains better.
+        let is_conclusive = teaches(test, grade) && grade.evidence != Some(Evidence::Silence);
+        if !self.has_report(test) || !(is_being_read || is_conclusive) {
+            return self.best_test();
+        }
+        let checkpoint =
+            self.best_in(test.stage()).filter(|best| best.is_checkpoint && self.has_report(best));
+        Some(checkpoint.filter(|_| !test.is_checkpoint).unwrap_or(test))
+    }
+
+    /// A bug in the current stage, or else a regression in another, or else the next task.
+    fn best_test(&self) -> Option<&'a Test> {
+        if !self.have_checkpoints_run(&self.stage.id) {
+            return None;
+        }
+        let own = self.best_in(&self.stage.id);
+        let is_bug = |test: &&Test| {
+            self.has_report(test) && (!test.is_checkpoint || is_task_started(self.catalog, &self.saved, test))
+        };
+        let others = || {
+            let others = self.catalog.stages.iter().filter(|stage| stage.id != self.stage.id);
+            others.filter_map(|stage| self.best_in(&stage.id))
+        };
+        let regression = || others().find(|test| self.saved.has_ever_passed(&test.id));
+        own.filter(is_bug).or_else(regression).or(own).or_else(|| others().next())
+    }
+
+    /// The open test of a stage that says most, once all of its checkpoints have run.
+    fn best_in(&self, stage: &str) -> Option<&'a Test> {
+        let open = self.scope(stage).filter(|test| self.result(test).is_some_and(SavedGrade::is_open));
+        self.have_checkpoints_run(stage).then(|| choose(self.catalog, &self.saved, open))?
+    }
+
+    fn have_checkpoints_run(&self, stage: &str) -> bool {
+        self.scope(stage).all(|test| !test.is_checkpoint || self.result(test).is_some())
+    }
+
+    /// The tests of a stage that are graded.
+    fn scope(&self, stage: &str) -> impl Iterator<Item = &'a Test> {
+        self.catalog.tests.iter().filter(move |test| test.stage() == stage && self.is_in_scope(test))
+    }
+
+    fn is_in_scope(&self, test: &Test) -> bool {
+        match self.selected.is_empty() {
+            true => test.stage() == self.stage.id || self.saved.has_ever_passed(&test.id),
+            false => self.selected.iter().any(|selected| selected.id == test.id),
+        }
+    }
+
+    /// A test's grade on this version, from any command.
+    fn current_grade(&self, test: &Test) -> Option<&SavedGrade> {
+        self.saved.tests.get(&test.id).filter(|grade| self.version.produced(test.lab(), grade))
+    }
+
+    /// Like [`Guide::current_grade`], unless the test must run again: for its report, or on all of its seeds.
+    fn result(&self, test: &Test) -> Option<&SavedGrade> {
+        let is_final = |grade: &SavedGrade| grade.class.is_none() && grade.passed >= test.seeds;
+        self.current_grade(test).filter(|grade| is_final(grade) || self.reports.contains_key(&test.id))
+    }
+
+    pub(super) fn passes(&self, test: &Test) -> bool {
+        self.result(test).is_some_and(|grade| !grade.is_open())
+    }
+
+    fn has_report(&self, test: &Test) -> bool {
+        self.reports.get(&test.id).is_some_and(Option::is_some)
+    }
+
+    /// A checkpoint of the task that the student is writing.
+    fn task(&self) -> Option<&'a Test> {
+        task_in_progress(self.catalog, &self.saved, &self.stage.id)
+    }
+
+    /// The test that the screen is about, unless nothing is open.
+    fn focus(&self) -> Option<&'a Test> {
+        let open = self.scope(&self.stage.id).filter(|test| self.saved.is_open(&test.id));
+        let first = || open.min_by_key(|test| (!test.is_checkpoint, test.task));
+        self.chosen.or(self.shown.as_ref().map(|shown| shown.test)).or_else(first)
+    }
+
+    pub(super) fn saved(&self) -> &SavedGrades {
+        &self.saved
+    }
+
+    pub(super) fn version(&self) -> &Version {
+        &self.version
+    }
+
+    pub(super) fn follows_course(&self) -> bool {
+        self.selected.is_empty() && self.chosen.is_none()
+    }
+}

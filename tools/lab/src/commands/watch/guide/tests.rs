@@ -1,0 +1,212 @@
+//! Tests of the guide, with a simulated grader.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use labgrading::{Class, Unwritten};
+
+use super::*;
+use crate::kit::hints;
+use crate::show::{WatchBody, WatchScreen};
+use crate::students::sample_catalog;
+
+/// A student's code. It is written up to a task, and has bugs that fail some tests.
+#[derive(Clone, Debug, PartialEq)]
+struct Code {
+    written: (&'static str, u32),
+    bugs: Vec<String>,
+    compiles: bool,
+}
+
+fn code(written: (&'static str, u32), bugs: &[&str]) -> Code {
+    Code { written, bugs: bugs.iter().map(|&id| id.into()).collect(), compiles: true }
+}
+
+impl Code {
+    fn hash(&self) -> String {
+        format!("{self:?}")
+    }
+
+    fn version(&self) -> Version {
+        Version {
+            sources: ["2", "3"].map(|lab| (lab.into(), vec![self.hash()])).into(),
+            ..Version::default()
+        }
+    }
+
+    fn passes(&self, test: &Test) -> bool {
+        !self.run(test).grade.is_open()
+    }
+
+    fn run(&self, test: &Test) -> TestResult {
+        let (grade, report) = if (test.stage(), test.task.unwrap_or(0)) > self.written {
+            let summary =
+                Unwritten::new("raft.rs:1", &format!("{}: {}", test.stage(), self.hash())).to_string();
+            (SavedGrade { class: Some(Class::NotStarted), summary, ..SavedGrade::default() }, None)
+        } else if self.bugs.contains(&test.id) {
+            let taught = hints().unwrap().rules_of(test).filter(|_| self.bugs.len() < 3);
+            let grade = SavedGrade::violating(taught.map_or("NO_PANIC", |rules| &rules[0]), Evidence::Act);
+            (grade, Some(Report::from_text(&format!("{} {}", test.id, self.hash()))))
+        } else {
+            (SavedGrade { passed: test.seeds, ..SavedGrade::default() }, None)
+        };
+        TestResult { id: test.id.clone(), grade: SavedGrade { source: self.hash(), ..grade }, report }
+    }
+
+    /// The updates of a round.
+    fn round(&self, tests: &[&Test]) -> Vec<Update> {
+        match self.compiles {
+            true => vec![Update::Built, Update::Graded(tests.iter().map(|test| self.run(test)).collect())],
+            false => vec![Update::Failed(self.hash())],
+        }
+    }
+}
+
+impl<'a> Guide<'a> {
+    /// A guide that has graded `code`.
+    fn at(catalog: &'a Catalog, code: &Code) -> Guide<'a> {
+        let mut guide = Guide::new(catalog, Vec::new(), BTreeSet::new());
+        guide.edit(code).finish(code);
+        guide
+    }
+
+    fn edit(&mut self, code: &Code) -> &mut Self {
+        self.save(code.version(), self.saved.clone());
+        self
+    }
+
+    /// Runs the next batch, if there is one, and describes it.
+    fn step(&mut self, code: &Code) -> Option<String> {
+        let batch = self.next_batch();
+        let (first, rest) = batch.split_first()?;
+        code.round(&batch).into_iter().for_each(|update| self.update(&code.version(), update));
+        let kind = if first.is_checkpoint { "checkpoints" } else { "long" };
+        Some(if rest.is_empty() { first.id.clone() } else { format!("{} {kind}", first.stage()) })
+    }
+
+    fn finish(&mut self, code: &Code) -> Vec<String> {
+        let batches = Vec::from_iter(std::iter::from_fn(|| self.step(code)).take(50));
+        assert!(self.next_batch().is_empty(), "{batches:?}");
+        batches
+    }
+
+    fn text(&self) -> String {
+        self.screen().text(usize::MAX)
+    }
+}
+
+#[test]
+fn a_fix_is_confirmed_at_once_and_checkpoints_run_before_long_tests() {
+    let (catalog, fixed) = (sample_catalog(), code(("2b", 5), &[]));
+    let mut guide = Guide::at(&catalog, &code(("2b", 5), &["2b::sends_entries", "2b::resends"]));
+    assert!(guide.edit(&fixed).text().starts_with("Outdated: "));
+    assert_eq!(guide.step(&fixed).unwrap(), "2b::sends_entries");
+    assert!(guide.text().starts_with("2b::sends_entries now passes. The other tests are running."));
+    assert_eq!(guide.finish(&fixed), ["2b checkpoints", "2a checkpoints", "2a long"]);
+    assert_eq!(guide.screen().awaited_task, Some(6));
+}
+
+#[test]
+fn a_late_regression_replaces_a_todo_but_not_a_report() {
+    let catalog = sample_catalog();
+    let mut guide = Guide::at(&catalog, &code(("2b", 4), &[]));
+    for (bugs, task) in [(&["2b::resends", "2a::re_election"][..], 5), (&["2a::re_election"], 6)] {
+        let broken = code(("2b", 5), bugs);
+        guide.edit(&broken).finish(&broken);
+        let screen = guide.screen();
+        assert_eq!((&*screen.focus.unwrap().id, &*screen.regressions[0].id), (bugs[0], "2a::re_election"));
+        assert_eq!((&*screen.stage.id, screen.task.unwrap().task), ("2b", Some(task)));
+    }
+    let undone = code(("2b", 5), &[]);
+    guide.edit(&undone).finish(&undone);
+    assert!(!guide.text().contains("complete"), "2A was announced long ago");
+}
+
+#[test]
+fn a_checkpoint_outranks_a_long_test_and_a_stage_is_complete_only_on_one_version() {
+    let catalog = sample_catalog();
+    let mut guide = Guide::at(&catalog, &code(("2b", 6), &["2b::backup"]));
+    for bugs in [&["2b::resends", "2b::backup"][..], &["2b::basic_agree"]] {
+        let broken = code(("2b", 6), bugs);
+        guide.edit(&broken).finish(&broken);
+        assert_eq!((&*guide.stage.id, &*guide.screen().focus.unwrap().id), ("2b", bugs[0]));
+    }
+    let fixed = code(("2b", 6), &[]);
+    guide.edit(&fixed).finish(&fixed);
+    assert!(guide.text().starts_with("2B is complete") && guide.stage.id == "2c");
+}
+
+/// Checks that a screen says nothing false about `code`, and keeps nothing old but the body that was shown `before`.
+fn check(guide: &Guide<'_>, screen: &WatchScreen<'_>, before: &WatchBody, code: &Code) {
+    match &screen.body {
+        body if screen.is_outdated => assert_eq!(body, before),
+        WatchBody::Report(report) => {
+            assert_eq!(Some(report), code.run(screen.focus.unwrap()).report.as_ref())
+        }
+        WatchBody::Error(error) => assert_eq!(*error, code.hash()),
+        WatchBody::Guidance(text) => {
+            assert!(!text.contains("`todo!`") || text.contains(&code.hash()), "{text}")
+        }
+    }
+    assert!(screen.grades.tests.values().all(|grade| grade.source == code.hash()));
+    assert!(screen.regressions.iter().all(|test| !code.passes(test)));
+    assert!(screen.focus.is_none_or(|test| !guide.passes(test)), "a fix is confirmed at once");
+    let completed = guide.news.completed.iter().flat_map(|stage| guide.catalog.tests_of(&stage.id));
+    assert!(completed.chain(guide.news.fixed).all(|test| screen.grades.has_passed(&test.id)));
+}
+
+#[test]
+fn every_result_on_the_screen_belongs_to_one_version_in_any_order_of_events() {
+    const TASKS: [(&str, u32); 5] = [("2a", 1), ("2a", 4), ("2b", 3), ("2b", 5), ("2b", 6)];
+    let mut catalog = sample_catalog();
+    catalog.tests.retain(|test| test.stage() <= "2c");
+    let tests = Vec::from_iter(catalog.tests.iter().filter(|test| test.stage() <= "2b"));
+    let mut outdated_reports = 0;
+    for seed in 0..100 {
+        println!("seed {seed}");
+        let mut hasher = DefaultHasher::new();
+        let mut below = |limit: usize| {
+            seed.hash(&mut hasher);
+            hasher.finish() as usize % limit
+        };
+        // A few versions, so that saves often restore an earlier one.
+        let versions = [(); 5].map(|()| Code {
+            written: TASKS[below(TASKS.len())],
+            bugs: (0..below(6)).map(|_| tests[below(tests.len())].id.clone()).collect(),
+            compiles: below(5) > 0,
+        });
+        let (mut current, mut pending) = (&versions[0], Vec::new());
+        let mut guide = Guide::at(&catalog, current);
+        let mut before = guide.screen().body;
+        for _ in 0..100 {
+            match below(20) {
+                0..=2 => {
+                    current = &versions[below(versions.len())];
+                    guide.edit(current);
+                }
+                3 => guide.choose(tests.get(below(2 * tests.len())).copied()),
+                // A cancelled round sends nothing more.
+                4 => pending.truncate(below(pending.len() + 1)),
+                // The build has picked up a save that the guide has not seen.
+                5 => {
+                    let result = versions[below(versions.len())].run(tests[below(tests.len())]);
+                    pending.push((current, Update::Graded(vec![result])));
+                }
+                6..=9 => pending
+                    .extend(current.round(&guide.next_batch()).into_iter().map(|update| (current, update))),
+                _ if pending.is_empty() => _ = guide.step(current),
+                _ => {
+                    let (code, update) = pending.remove(below(pending.len()));
+                    guide.update(&code.version(), update);
+                }
+            }
+            let screen = guide.screen();
+            check(&guide, &screen, &before, current);
+            outdated_reports +=
+                usize::from(screen.is_outdated && matches!(screen.body, WatchBody::Report(_)));
+            before = screen.body;
+        }
+        guide.finish(current);
+        assert!(!guide.screen().is_outdated);
+    }
+    assert!(outdated_reports > 100, "{outdated_reports}");
+}

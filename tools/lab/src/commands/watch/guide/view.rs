@@ -1,0 +1,109 @@
+//! Turns the guide's state into the content of the screen.
+
+use labgrading::Test;
+
+use super::Guide;
+use crate::run::next_step::{Work, is_general, is_task_started};
+use crate::show::{WatchBody, WatchScreen, and_more};
+
+impl<'a> Guide<'a> {
+    pub(crate) fn screen(&self) -> WatchScreen<'a> {
+        let report = self.shown.as_ref().and_then(|shown| Some((shown, shown.report.as_ref()?)));
+        let (body, is_outdated, banner) = match (&self.error, report) {
+            (Some(error), _) => (WatchBody::Error(error.clone()), !self.news.has_failed, None),
+            (_, Some((shown, report))) => {
+                (WatchBody::Report(report.clone()), shown.is_outdated, self.banner(shown.test))
+            }
+            (None, None) => (WatchBody::Guidance(self.guidance()), false, None),
+        };
+        let scope = Vec::from_iter(self.catalog.tests.iter().filter(|test| self.is_in_scope(test)));
+        let is_regression = |test: &&Test| self.result(test).is_some_and(|grade| grade.is_regression);
+        let mut regressions = Vec::from_iter(scope.iter().copied().filter(is_regression));
+        let best = regressions.first().and_then(|first| self.best_in(first.stage()));
+        let focus = self.focus();
+        regressions
+            .sort_by_key(|test| [focus, best].map(|first| first.is_none_or(|first| first.id != test.id)));
+        let has_long_tests = self.scope(&self.stage.id).any(|test| !test.is_checkpoint);
+        WatchScreen {
+            stage: self.stage,
+            task: self.task(),
+            focus,
+            scope,
+            regressions,
+            grades: self.saved.filter_map(|id, _| self.current_grade(self.catalog.test(id)?).cloned()),
+            awaited_task: self.unwritten_task(&self.stage.id).filter(|_| has_long_tests),
+            warnings: self.news.warnings.clone(),
+            changes: self.news.changes.clone(),
+            is_outdated,
+            banner,
+            body,
+        }
+    }
+
+    fn work(&self) -> Work<'_> {
+        let has_answers = self.news.completed.is_some_and(|stage| self.answers.contains(&stage.id));
+        Work::new(self.catalog, &self.saved, self.version.clone()).after(self.news.completed, has_answers)
+    }
+
+    /// The line above the report of `test`, which says how that failure relates to the last edit.
+    fn banner(&self, test: &Test) -> Option<String> {
+        let grade = self.result(test)?;
+        if let Some(stage) = self.news.completed {
+            let (done, next) = (stage.id.to_uppercase(), test.stage().to_uppercase());
+            return Some(format!("{done} is complete; commit it. The failure below is in {next}."));
+        }
+        let task = self.task().filter(|task| task.stage() == test.stage());
+        // Code that is already written causes a panic or a deadlock, whichever task's test finds it.
+        let is_next_task = task.is_some_and(|task| task.task == test.task)
+            && !is_task_started(self.catalog, &self.saved, test)
+            && !is_general(grade);
+        match self.news.fixed {
+            Some(fixed) if is_next_task => {
+                Some(format!("{} now passes. Next: task {} (press b).", fixed.id, test.task?))
+            }
+            Some(fixed) => Some(format!("{} now passes. Another test fails:", fixed.id)),
+            None => {
+                let (location, _) = self.work().blocking_todo(task?)?;
+                Some(format!("Task {} still has a `todo!`, at {location}.", task?.task?))
+            }
+        }
+    }
+
+    /// What to say if there is no report.
+    fn guidance(&self) -> String {
+        let (work, is_running) = (self.work(), !self.next_batch().is_empty());
+        let news = match (self.news.completed, self.news.fixed) {
+            (Some(_), _) => work.completion("") + "\n",
+            (_, Some(fixed)) if is_running => {
+                format!("{} now passes. The other tests are running.\n\n", fixed.id)
+            }
+            (_, Some(fixed)) => format!("{} now passes.\n\n", fixed.id),
+            (None, None) => String::new(),
+        };
+        let is_first_run = self.saved.tests.is_empty();
+        let step = match self
+            .focus()
+            .filter(|_| self.shown.is_some() || self.chosen.is_some() || is_first_run)
+        {
+            Some(test) if self.result(test).is_none() => work.guidance(test),
+            Some(test) if work.blocking_todo(test).is_some() => work.guidance(test) + &self.other_failures(),
+            Some(test) if !self.has_report(test) => {
+                format!("{}: {}", test.id, self.saved.tests[&test.id].summary)
+            }
+            _ if is_running && !news.is_empty() => String::new(),
+            _ if is_running => "The tests are running.".into(),
+            _ if self.selected.is_empty() => work.after(None, false).describe(""),
+            _ => "The selected tests pass. Press n to continue with the course.".into(),
+        };
+        news + &step
+    }
+
+    /// Names the stage's failures that no `todo!` explains, but whose tasks have not been started.
+    fn other_failures(&self) -> String {
+        let failing = Vec::from_iter(self.scope(&self.stage.id).filter(|test| self.has_report(test)));
+        let Some(first) = failing.iter().min_by_key(|test| (!test.is_checkpoint, test.task)) else {
+            return String::new();
+        };
+        format!("\n\nFailing in later tasks: {}{}.", first.id, and_more(failing.len()))
+    }
+}

@@ -1,0 +1,48 @@
+//! One version of the student's code, as far as the next step depends on it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use labgrading::{Catalog, Lab};
+
+use crate::error::Error;
+use crate::kit::todos::{self, Todo, was_shipped_complete};
+use crate::kit::{Code, Kit};
+use crate::run::saved_grades::SavedGrade;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Version {
+    /// For each lab, the hashes of its files: one for each choice of code.
+    pub(crate) sources: BTreeMap<String, Vec<String>>,
+    /// The `todo!`s of all stages.
+    pub(crate) todos: Vec<Todo>,
+    /// The labs whose code came with the kit.
+    pub(crate) given: BTreeSet<String>,
+    /// The labs whose code is entirely replaced, as with `--raft reference`.
+    pub(crate) replaced: BTreeSet<String>,
+}
+
+impl Version {
+    /// Reads the current files.
+    pub(crate) fn read(catalog: &Catalog, kit: &Kit, codes: &[Code]) -> Result<Version, Error> {
+        let todos = todos::remaining(kit)?;
+        let sources = |lab: &Lab| {
+            let sources =
+                codes.iter().map(|&code| kit.source(code, &lab.id)).collect::<Result<_, Error>>()?;
+            Ok((lab.id.clone(), sources))
+        };
+        let labs_where = |condition: &dyn Fn(&Lab) -> bool| {
+            catalog.labs.iter().filter(|lab| condition(lab)).map(|lab| lab.id.clone()).collect()
+        };
+        Ok(Version {
+            sources: catalog.labs.iter().map(sources).collect::<Result<_, Error>>()?,
+            given: labs_where(&|lab| was_shipped_complete(kit, lab, &todos)),
+            replaced: labs_where(&|lab| codes.iter().all(|code| code.given_for(lab).is_some())),
+            todos,
+        })
+    }
+
+    /// True if a test of `lab` got this grade on this version.
+    pub(crate) fn produced(&self, lab: &str, grade: &SavedGrade) -> bool {
+        self.sources.get(lab).is_some_and(|sources| sources.contains(&grade.source))
+    }
+}
