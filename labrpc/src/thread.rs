@@ -73,7 +73,8 @@ fn start(name: Option<String>, body: Body, at: CallSite) -> io::Result<Thread> {
         let builder = name.into_iter().fold(std::thread::Builder::new(), std::thread::Builder::name);
         return builder.spawn(body).map(Thread::Real);
     };
-    let (main, completion) = Completion::of(body);
+    let (main, completion) =
+        Completion::of(if kernel.may_stall() { with_stall_point(body, at) } else { body });
     if kernel.step(at) == Mode::Unwinding {
         // A destructor that runs during a crash cannot start a thread that outlives the crash.
         drop(main);
@@ -82,6 +83,16 @@ fn start(name: Option<String>, body: Body, at: CallSite) -> io::Result<Thread> {
             .spawn_here(name.map_or(ThreadName::SpawnedAt(at), |name| ThreadName::Given(name.into())), main);
     }
     Ok(Thread::Simulated(completion))
+}
+
+/// Lets a test stall a new thread before it runs `body`.
+fn with_stall_point(body: Body, at: CallSite) -> Body {
+    Box::new(move || {
+        if let Some(kernel) = kernel::current() {
+            kernel.stall_point(kernel::StallPoint::THREAD_START, at);
+        }
+        body()
+    })
 }
 
 /// Sleeps for `span`, measured by the node's clock.

@@ -45,6 +45,9 @@ impl StallPoint {
     pub(super) const OPERATION: StallPoint =
         StallPoint { words: "before its call into labrpc at", weight: 1 };
 
+    /// Before a new thread's first statement. Only a hook stalls a thread here.
+    pub(crate) const THREAD_START: StallPoint = StallPoint { words: "after it was spawned at", weight: 0 };
+
     /// After a thread releases a lock. Most races between a server's threads begin here.
     pub(crate) const AFTER_UNLOCK: StallPoint =
         StallPoint { words: "after it released the lock it took at", weight: 8 };

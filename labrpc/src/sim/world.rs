@@ -261,6 +261,14 @@ impl World {
         self.sim().nodes.stall_after_unlocks(Box::new(hook));
     }
 
+    /// Like [`World::stall_after_unlocks`], but calls `hook` when a thread begins, with the line that spawned it.
+    pub fn stall_new_threads(
+        &self,
+        hook: impl Fn(NodeId, &'static Location<'static>) -> Option<Duration> + 'static,
+    ) {
+        self.sim().nodes.stall_new_threads(Box::new(hook));
+    }
+
     /// Returns true if random stalls are enabled on the node, or one of its threads is still stalled.
     pub fn has_stalls(&self, node: NodeId) -> bool {
         self.sim().nodes.has_stalls(node) || self.stalled_threads(node) > 0
