@@ -17,7 +17,7 @@ use crate::submissions::Shard;
 /// An item to be graded.
 #[derive(Debug)]
 pub(super) enum Subject {
-    Bug(Bug),
+    Bug(Box<Bug>),
     Malformed(Malformed),
     Variant(Variant),
     Step(Patch),
@@ -27,7 +27,8 @@ impl Subject {
     /// The name that selects it on the command line.
     pub(super) fn id(&self) -> String {
         match self {
-            Subject::Bug(Bug { id, .. }) | Subject::Malformed(Malformed { id, .. }) => id.clone(),
+            Subject::Bug(bug) => bug.id.clone(),
+            Subject::Malformed(Malformed { id, .. }) => id.clone(),
             Subject::Variant(variant) => variant.name.clone(),
             Subject::Step(step) => name_of(&step.path),
         }
@@ -55,9 +56,10 @@ impl Subject {
     /// Its patch file, unless it is a folder or the reference.
     pub(super) fn patch_file(&self) -> Option<&Path> {
         match self {
-            Subject::Bug(Bug { patch, .. })
-            | Subject::Variant(Variant { source: Source::Patch(patch), .. })
-            | Subject::Step(patch) => Some(&patch.path),
+            Subject::Bug(bug) => Some(&bug.patch.path),
+            Subject::Variant(Variant { source: Source::Patch(patch), .. }) | Subject::Step(patch) => {
+                Some(&patch.path)
+            }
             Subject::Malformed(malformed) => Some(&malformed.path),
             Subject::Variant(_) => None,
         }
@@ -103,7 +105,7 @@ impl Selection {
             |name: &String| bugs.iter().find(|bug| bug.has_id(name)).map_or(name, |bug| &bug.id).clone();
         let names = Vec::from_iter(names.iter().map(resolve));
         let mut all: Vec<Subject> = malformed.into_iter().map(Subject::Malformed).collect();
-        all.extend(bugs.into_iter().map(Subject::Bug));
+        all.extend(bugs.into_iter().map(Box::new).map(Subject::Bug));
         all.extend(Variant::all(kit)?.into_iter().map(Subject::Variant));
         for file in patches_in(&kit.root().join(STEPS))? {
             all.push(Subject::Step(Patch::read(&file)?));

@@ -20,12 +20,14 @@ Check that the tests catch every bug in the collection, and pass every correct v
 
 A bug (staff/bugs/raft/E01-vote-twice.patch) is applied to the reference. The tests of its stage must catch it \
 within the number of seeds in its header, with the failure class that the header names. A variant (staff/variants), \
-the reference and the model solution must pass the stages that use its files. A step (staff/steps) is the reference reduced \
-to what a student has written so far: it must pass the checkpoints up to its task, and no others.
+the reference and the model solution must pass the stages that use its files. A step (staff/steps) is \
+the reference reduced to what a student has written so far: it must pass the checkpoints up to its task, \
+and no others.
 
 Each bug is run against the test that staff/bugs/TABLE.md records for it, and against its whole stage only if that test misses \
-it. The command then checks the reports for flaws, compares the golden ones with the .report files beside their patches, and measures their length and cost. \
---table also updates that table, and writes example reports to target/lab/REPORTS.md.
+it. The command then checks the reports for flaws, compares the golden ones with the .report files \
+beside their patches, and measures their length and cost. --table also updates that table, and writes \
+example reports to target/lab/REPORTS.md.
   cargo lab bugs bugs steps
   cargo lab bugs bugs --table --resume
   cargo lab bugs variants --seeds 1000 --shard 3/12 --resume
@@ -64,8 +66,8 @@ const ALL_STAGES: &str = "all";
 #[command(group = ArgGroup::new("grading").multiple(true))]
 #[command(group = ArgGroup::new("editing").conflicts_with("grading"))]
 pub(crate) struct BugsArguments {
-    /// Bugs (E01), variants (event_loop, reference, model_raft) or steps (2a-1-voter), or the groups `bugs`, `variants` or
-    /// `steps`; all three by default. Or `mutants`.
+    /// Bugs (E01), variants (event_loop, reference, model_raft) or steps (2a-1-voter), or the groups `bugs`,
+    /// `variants` or `steps`; all three by default. Or `mutants`.
     #[arg(value_name = "ID")]
     names: Vec<String>,
     /// Run seeds 1 to N instead of the default: a bug's own limit, 20 for variants, 3 for steps.

@@ -24,8 +24,9 @@ The answers form one model solution of stages 2A to 3B, for self-study. A kit ha
 --with-answers. This command never changes your files.
 
 Without arguments, it shows the answer to the task that you are working on: whole functions, with the new lines marked, \
-and the signatures of what they use from earlier answers. `cargo lab answer 2b 3` shows the answer to task 3 of 2B. `cargo lab answer 2b` compares your code with the model \
-solution at the end of 2B, function by function, so it reveals all of that stage's answers.";
+and the signatures of what they use from earlier answers. `cargo lab answer 2b 3` shows the answer to \
+task 3 of 2B. `cargo lab answer 2b` compares your code with the model solution at the end of 2B, \
+function by function, so it reveals all of that stage's answers.";
 
 #[derive(Args, Debug)]
 pub(super) struct AnswerArguments {
@@ -43,7 +44,8 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> 
         Some(name) => match named_task(catalog, &name.to_lowercase())? {
             Some(task) if arguments.task.is_some_and(|number| number != task.number) => {
                 return Err(Error::Usage(format!(
-                    "{name} already names {task}\nFor another task, name only its stage: cargo lab answer {} TASK",
+                    "{name} already names {task}\nFor another task, name only its stage: cargo lab \
+                     answer {} TASK",
                     task.stage
                 )));
             }

@@ -127,8 +127,8 @@ pub enum Command {
     /// Saving a change to the code being graded stops the tests and starts over. Only a build of the kit's own crates
     /// always finishes first. Ctrl-Z also stops the tests, and `fg` restarts them.
     Watch {
-        /// Stages (2a) or tests (2a::initial_election). Default: the test you are working on, then the checkpoints that your edit
-        /// may affect, then the long tests.
+        /// Stages (2a) or tests (2a::initial_election). Default: the test you are working on, then the checkpoints
+        /// that your edit may affect, then the long tests.
         #[arg(value_name = "STAGE or ID")]
         names: Vec<String>,
     },

@@ -116,9 +116,9 @@ pub(super) fn next(
         (None, None) if test.is_checkpoint => format!("{id} has no hints.\n"),
         (None, None) => format!("{id} needs the whole stage, and has no hints of its own.\n"),
     };
+    // After a regression, `t` is for the task being written.
     if let (Some(task), Some(Topic { subject, .. })) = (test.task, of_task(hints()?, test))
-// After a regression, `t` is for the task being written.
-&& (matches!(interface, Interface::Command) || !last.has_ever_passed(id))
+        && (matches!(interface, Interface::Command) || !last.has_ever_passed(id))
     {
         rest += &match interface {
             Interface::Command => {

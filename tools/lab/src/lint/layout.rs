@@ -1,6 +1,7 @@
 //! Lays code out in a canonical form, so that two versions differ only if their tokens do.
 //!
-//! Comments are dropped, and each statement, field or match arm gets one line. Like `items.rs`, this needs only the lexer.
+//! Comments are dropped, and each statement, field or match arm gets one line. Like `items.rs`, this needs only the
+//! lexer.
 
 use std::collections::BTreeMap;
 
@@ -94,8 +95,11 @@ impl Page {
             match tree {
                 TokenTree::Group(group) => {
                     self.group(group);
-                    let continues = matches!(next, Some(TokenTree::Punct(mark)) if ".?;,=)".contains(mark.as_char()))
-                        || matches!(next, Some(TokenTree::Ident(word)) if word == "else");
+                    let continues = match next {
+                        Some(TokenTree::Punct(mark)) => ".?;,=)".contains(mark.as_char()),
+                        Some(TokenTree::Ident(word)) => word == "else",
+                        _ => false,
+                    };
                     let is_attribute = self.line.tokens[0] == "#";
                     if is_block && !continues && (group.delimiter() == Delimiter::Brace || is_attribute) {
                         self.end_line();

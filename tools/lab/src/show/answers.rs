@@ -193,7 +193,8 @@ mod tests {
             text.split_once("\n\n").unwrap().1,
             "Raft::moved, in raft/log.rs\n      a();\n-     c();\n+     b();\n  }\n\n\
              State::helper, only in the model\n+ fn helper() {\n+ }\n\n\
-             The same, apart from names of variables: State::same\n\nOnly in yours, or from a later stage: Raft::mine\n"
+             The same, apart from names of variables: State::same\n\nOnly in yours, or from a later \
+             stage: Raft::mine\n"
         );
     }
 }

@@ -49,8 +49,8 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
         self.poller.time_to_next_poll()
     }
 
-    /// Polls the files if it is time to, and returns true if they have changed. Any change makes the saved grades out of
-    /// date, but only a change to graded code cancels the current round.
+    /// Polls the files if it is time to, and returns true if they have changed. Any change makes the saved grades out
+    /// of date, but only a change to graded code cancels the current round.
     pub(super) fn poll_files(&mut self, guide: &mut Guide<'a>) -> bool {
         let before = self.poller.current().clone();
         if !(self.time_to_next_poll().is_zero() && self.poller.poll()) {

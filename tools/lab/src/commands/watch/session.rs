@@ -195,7 +195,8 @@ impl<'a> Session<'a> {
             .filter(|task| is_incidental && (task.stage(), task.task) != (test.stage(), test.task))
     }
 
-    /// The book's sections for `test` and for the task being written. The one more likely to hold the cause comes first.
+    /// The book's sections for `test` and for the task being written. The one more likely to hold the cause comes
+    /// first.
     fn passage(&self, test: &Test) -> Result<Passage, Error> {
         let read = |test: &Test, purpose| {
             chapters::passage(

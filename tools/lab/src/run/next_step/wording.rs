@@ -80,8 +80,8 @@ impl Work<'_> {
         format!("Next: {}, {task}{chapter}\n      {}\n\n{state}{gap}{notes}", test.id, test.title)
     }
 
-    /// The location and the text of the `todo!` that a test last reached, if it is still there. In a stage that has never
-    /// been graded, that of its first one.
+    /// The location and the text of the `todo!` that a test last reached, if it is still there. In a stage that has
+    /// never been graded, that of its first one.
     pub(crate) fn blocking_todo(&self, test: &Test) -> Option<(String, &str)> {
         let last = self.last.tests.get(&test.id);
         let todo = match last.zip(last.and_then(SavedGrade::unwritten)) {
