@@ -33,9 +33,13 @@ mod variables;
 mod workload;
 
 // Fault injection.
+#[doc(hidden)]
+pub mod cases;
 mod fault_control;
 mod fault_free;
 pub mod nemesis;
+#[doc(hidden)]
+pub mod preemptions;
 mod system;
 
 // Support for simple servers that need no harness of their own.

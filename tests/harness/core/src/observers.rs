@@ -14,6 +14,11 @@ impl Observers {
     pub fn add(&self, observer: Rc<dyn Observer>) {
         self.0.borrow_mut().push(observer);
     }
+
+    /// Replaces all observers with this one.
+    pub fn replace(&self, observer: Rc<dyn Observer>) {
+        self.0.replace(vec![observer]);
+    }
 }
 
 impl Observer for Observers {

@@ -24,3 +24,8 @@ pub(crate) fn of_simulator() -> Limits {
 pub(crate) fn extension_max() -> Duration {
     EXTENSION_MAX / *HEADROOM
 }
+
+/// The factor by which the code must stay below a test's limits on time and steps. A course may keep an old catalogue.
+pub(crate) fn catalogue_headroom() -> u32 {
+    (*HEADROOM).min(2)
+}

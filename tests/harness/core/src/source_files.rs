@@ -61,6 +61,11 @@ pub fn is_students(location: &str) -> bool {
     owner_of(location).is_under_test()
 }
 
+/// True for a location in the code under test, other than Raft's.
+pub fn is_above_raft(location: &str) -> bool {
+    matches!(part_of(location), Part::Service | Part::Other)
+}
+
 static HASHES: OnceLock<String> = OnceLock::new();
 
 /// Makes traces carry the hashes in each lab's `SOURCE_FILES`.

@@ -135,18 +135,21 @@ impl Monitor {
 
     /// Like [`Monitor::install`], but without the checks on timing and costs, which assume a fair network.
     pub fn install_for_safety(context: &Context) -> Rc<Monitor> {
-        let monitor = Monitor::install(context);
-        monitor.checks_costs.set(false);
-        {
-            let checkers = &mut monitor.inner.borrow_mut().checkers;
-            (checkers.hints, checkers.heartbeats, checkers.situations) = (None, None, None);
-        }
-        monitor
+        Monitor::install(context).for_safety()
     }
 
-    /// Like [`Monitor::install`], for a model-based test.
-    pub(crate) fn install_for_model(context: &Context) -> Rc<Monitor> {
-        let monitor = Monitor::install_for_safety(context);
+    fn for_safety(self: Rc<Self>) -> Rc<Monitor> {
+        self.checks_costs.set(false);
+        {
+            let checkers = &mut self.inner.borrow_mut().checkers;
+            (checkers.hints, checkers.heartbeats, checkers.situations) = (None, None, None);
+        }
+        self
+    }
+
+    /// Like [`Monitor::new`], for a model-based test.
+    pub(crate) fn for_model(context: &Context) -> Rc<Monitor> {
+        let monitor = Monitor::new(context).for_safety();
         monitor.inner.borrow_mut().checkers.has_model = true;
         monitor
     }
@@ -222,7 +225,7 @@ impl Monitor {
     }
 
     /// The last committed index, unless commits cannot be observed.
-    pub(crate) fn last_committed(&self) -> Option<Index> {
+    pub fn last_committed(&self) -> Option<Index> {
         self.inner.borrow().checkers.checks.last_committed()
     }
 

@@ -486,7 +486,7 @@ pub(super) fn call_of(ExecuteArgs { key, action, .. }: &ExecuteArgs) -> String {
 }
 
 /// The migration step in `body`, with the shard data if it is an Install.
-fn move_request_in(body: &dyn Any, group: GroupId) -> Option<(MoveRequest, Option<&Content>)> {
+pub(super) fn move_request_in(body: &dyn Any, group: GroupId) -> Option<(MoveRequest, Option<&Content>)> {
     let freeze = body.downcast_ref().map(|&FreezeArgs { shard, number }| (Step::Freeze, shard, number, None));
     let install = body
         .downcast_ref()

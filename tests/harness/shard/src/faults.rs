@@ -47,7 +47,24 @@ impl ShardCluster {
         groups.iter().for_each(|&group| self.start_servers(group));
     }
 
+    /// Makes a group serve nothing until it is switched on. On odd seeds it is shut down. On even ones, fake servers
+    /// reply instead, but none of them is leader.
+    pub fn make_unavailable(&mut self, group: GroupId) {
+        self.switch_off(group);
+        if self.seed().is_multiple_of(2) && !self.clusters.contains_key(&group) {
+            self.switched_off.remove(&group);
+            self.leaderless.insert(group);
+            self.call_log.context.note_setup(|| {
+                format!("group {group} lost its leader at t={:.3}s", self.world.now().as_secs_f64())
+            });
+            self.nodes[&group].all().for_each(|node| self.start_node(node, self.fakes.server(group, false)));
+        }
+    }
+
     fn start_servers(&mut self, group: GroupId) {
+        if self.leaderless.remove(&group) {
+            self.switch_off(group);
+        }
         self.switched_off.remove(&group);
         let leader = self.random().below(SERVERS as u64) as usize;
         for (server, node) in self.nodes[&group].all().enumerate() {

@@ -17,8 +17,10 @@ mod timeline;
 // Fake servers, scripted peers and generated inputs.
 mod fake_servers;
 mod keys;
+mod races;
 mod retries;
 mod script;
+mod step_commits;
 mod step_stalls;
 mod suspensions;
 
@@ -58,8 +60,10 @@ pub use self::clients::Client;
 pub use self::controllers::Controller;
 use self::fake_servers::FakeServers;
 use self::lines_in_flight::LinesInFlight;
+pub use self::races::enumerate_races;
 pub use self::retries::{LONG_OUTAGE_MS, Retried};
 pub use self::script::{GroupScript, append_to, put_to};
+use self::step_commits::StepCommits;
 use self::step_stalls::StepStalls;
 use self::transactions::Transactions;
 pub use self::transactions::{
@@ -142,6 +146,8 @@ pub struct ShardCluster {
     /// The service checks for those groups.
     checks: Rc<BTreeMap<GroupId, Rc<ServiceChecks>>>,
     switched_off: BTreeSet<GroupId>,
+    /// The fake groups that have no leader.
+    leaderless: BTreeSet<GroupId>,
     /// True once a storm may have changed the snapshot limit of a server.
     limits_vary: bool,
     /// The `config` node, on which the harness stores the configuration log and acts as a controller.
@@ -176,6 +182,8 @@ impl ShardCluster {
         let lines_in_flight = Rc::new(LinesInFlight::default());
         context.observe(Rc::new(Dispatcher {
             monitors: monitors.clone(),
+            groups: setup.groups.into(),
+            step_commits: StepCommits::default(),
             call_log: call_log.clone(),
             step_stalls: step_stalls.clone(),
             lines_in_flight: lines_in_flight.clone(),
@@ -193,6 +201,7 @@ impl ShardCluster {
             clusters,
             checks: Rc::new(checks),
             switched_off: BTreeSet::new(),
+            leaderless: BTreeSet::new(),
             limits_vary: false,
             kit: world.add_node(CONFIG_NODE),
             fakes,
@@ -304,6 +313,9 @@ impl ShardCluster {
 /// group.
 struct Dispatcher {
     monitors: Vec<Rc<Monitor>>,
+    /// The group of each monitor.
+    groups: Vec<GroupId>,
+    step_commits: StepCommits,
     call_log: Rc<CallLog>,
     step_stalls: Rc<StepStalls>,
     lines_in_flight: Rc<LinesInFlight>,
@@ -323,11 +335,18 @@ impl Observer for Dispatcher {
             What::NodePaused { .. } | What::NodeResumed { .. } => return self.call_log.observe(event),
             _ => return,
         };
-        let monitor_of =
-            |node| self.monitors.iter().find(|monitor| monitor.nodes().server_on(node).is_some());
+        let monitor_of = |node| {
+            self.monitors
+                .iter()
+                .zip(&self.groups)
+                .find(|(monitor, _)| monitor.nodes().server_on(node).is_some())
+        };
         match ends.map(monitor_of) {
-            [Some(monitor), Some(_)] => return monitor.observe(event),
-            [Some(monitor), None] | [None, Some(monitor)] => monitor.observe(event),
+            [Some((monitor, _)), Some(_)] => return monitor.observe(event),
+            [Some((monitor, &group)), None] | [None, Some((monitor, &group))] => {
+                monitor.observe(event);
+                self.step_commits.observe(group, monitor, event);
+            }
             // Clients and controllers belong to all groups.
             _ if matches!(event.what, What::NodeStarted { .. }) => {
                 self.monitors.iter().for_each(|monitor| monitor.observe(event))

@@ -190,8 +190,8 @@ pub(super) fn simulate(
     let Scenario { servers, style, scope, decoder, missing, body } = run.scenario.clone();
     let config = Config {
         unreachable: if scope == Scope::Service { UNREACHABLE_LAB3 } else { UNREACHABLE_LAB2 },
-        time_limit: run.test.time_limit(),
-        step_limit: run.test.step_limit,
+        time_limit: run.test.time_limit() / run_limits::catalogue_headroom(),
+        step_limit: run.test.step_limit / u64::from(run_limits::catalogue_headroom()),
         label: run.test.id.clone(),
         allow_unwritten: style.is_script(),
         leaves_threads: true,

@@ -1,8 +1,10 @@
 //! The student's clients, run against scripted servers.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::rc::Rc;
+use std::time::Duration;
 
 use harness_core::limits::{ANSWER_WITHIN, OPERATION_WITHIN};
 use harness_core::rule::{self, Rule};
@@ -51,6 +53,7 @@ pub struct ClientScript {
     fakes: Arc<Mutex<FakeServers>>,
     clients: Vec<(NodeId, Slot)>,
     random: Stream,
+    outage_end: Cell<Duration>,
 }
 
 /// The state that the scripted servers share.
@@ -73,7 +76,14 @@ impl ClientScript {
         let fakes = Arc::default();
         (0..servers).for_each(|server| start_server(world, server, &fakes));
         let random = world.stream(Purpose::Faults, 0);
-        ClientScript { context: context.clone(), servers, fakes, clients: Vec::new(), random }
+        ClientScript {
+            context: context.clone(),
+            servers,
+            fakes,
+            clients: Vec::new(),
+            random,
+            outage_end: Default::default(),
+        }
     }
 
     /// The seed of the run.
@@ -117,6 +127,25 @@ impl ClientScript {
         self.fakes.lock().refusals = requests;
     }
 
+    /// Makes all servers reject every request for `span`. If they are `silent`, their replies are lost as well.
+    pub fn begin_outage(&self, span: Duration, silent: bool) {
+        let (world, fakes) = (self.context.world().clone(), self.fakes.clone());
+        self.refuse_next(usize::MAX);
+        self.outage_end.set(world.now() + span);
+        let lost = LinkRule {
+            links: Links::All,
+            kinds: Kinds::All,
+            leg: Some(Leg::Reply),
+            effect: Effect::Lose(1.0),
+        };
+        let rule = silent.then(|| world.add_rule(lost));
+        self.context.world().spawn_on(NodeId::TESTER, "outage", move || {
+            labrpc::thread::sleep(span);
+            fakes.lock().refusals = 0;
+            rule.into_iter().for_each(|rule| _ = world.remove_rule(rule));
+        });
+    }
+
     /// Appends `value`, which must be unique in the run, through a client and waits for the operation to return.
     /// Returns the requests that the servers received for the operation. Fails the run if the operation does not
     /// return, or returns before a server has replied Ok.
@@ -150,7 +179,8 @@ impl ClientScript {
     ) -> (Vec<Tried>, T) {
         let (node, slot) = self.clients[client].clone();
         let code = move || call(&slot.lock().clone().expect("a client that was started has code"));
-        let returned = self.context.world().on_named(node, "client", OPERATION_WITHIN, code);
+        let outage = self.outage_end.get().saturating_sub(self.context.world().now());
+        let returned = self.context.world().on_named(node, "client", outage + OPERATION_WITHIN, code);
         let tried = self.tried(value);
         let asked: Vec<String> = tried.iter().map(|tried| format!("S{}", tried.server)).collect();
         let asked = match &asked[..] {

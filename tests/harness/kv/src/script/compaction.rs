@@ -22,6 +22,36 @@ const PILED_UP_MAX: usize = 20;
 const SLOW_SAVE: Duration = Duration::from_millis(20);
 
 impl ServiceScript {
+    /// Replaces S0, and delivers a long committed log to its service one entry at a time. No snapshot may cover an
+    /// entry that the service has not received. `write` makes a request from a client ID and a value.
+    pub fn check_snapshot_index<R: Request + Clone>(&mut self, write: impl Fn(u64, &str) -> R) {
+        const WRITES: usize = 10;
+        let gate = self.gate.borrow_mut().get_or_insert_default().clone();
+        gate.limit.set(Some(0));
+        self.replace();
+        self.raft.elect();
+        // The entries are committed together, so that Raft has no reason to refuse any of their indexes.
+        [1, 2].into_iter().for_each(|peer| self.raft.hold_replies(peer));
+        (0..WRITES).for_each(|client| _ = self.send(&write(0xe0 + client as u64, &"x".repeat(400))));
+        self.raft.sleep(Duration::from_millis(50));
+        self.raft.release();
+        for received in 0..WRITES {
+            gate.limit.set(Some(received));
+            self.raft.sleep(Duration::from_millis(100));
+            let covered = self.raft.disk().last_included.index;
+            self.raft.expect_of_save(
+                rule::SNAPSHOT_COVERS_RECEIVED,
+                "the snapshot's index is that of the last entry that the service has applied",
+                covered <= received,
+                format_args!(
+                    "S0 saved a snapshot up to entry {covered}, but its service had received only entry \
+                     {received}"
+                ),
+            );
+        }
+        gate.limit.set(None);
+    }
+
     /// Checks that the log stays short if S0 restarts often, and that snapshots do not pile up behind a slow save.
     /// `put` builds a write from a sequence number and a value. This changes S0's limit and term, so call it last.
     pub fn check_compaction<T: Clone + 'static, R>(&mut self, put: impl Fn(u64, &str) -> R)

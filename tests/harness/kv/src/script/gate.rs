@@ -13,6 +13,8 @@ use labrpc::{World, thread};
 #[derive(Clone, Default)]
 pub(super) struct Gate {
     is_closed: Rc<Cell<bool>>,
+    /// The gate stays closed for messages beyond this index.
+    pub(super) limit: Rc<Cell<Option<labraft::Index>>>,
 }
 
 impl Gate {
@@ -30,7 +32,9 @@ impl Gate {
         let gate = self.clone();
         world.spawn_on(node_of(0), "gate", move || {
             for message in messages.iter() {
-                while gate.is_closed.get() {
+                while gate.is_closed.get()
+                    || gate.limit.get().is_some_and(|limit| harness_raft::index_of(&message) > limit)
+                {
                     thread::sleep(SCRIPT_POLL);
                 }
                 if passed.send(message).is_err() {

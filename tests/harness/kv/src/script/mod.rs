@@ -3,16 +3,20 @@
 //! `server.rs` runs a real server on a Raft instance with scripted peers, and `client.rs` runs real clients against
 //! scripted servers. Both check only messages: a server's replies and a client's requests.
 
+mod aging;
 mod client;
 mod compaction;
 mod entries;
 mod failover;
 mod failures;
 mod gate;
+mod leaders;
+mod races;
 mod samples;
 mod server;
 mod timeouts;
 
 pub use self::client::{Answer, ClientScript, Tried};
 pub use self::failover::RequestCase;
+pub use self::races::Register;
 pub use self::server::{Sent, ServiceScript, append_of, get_of, put_of, swap_of};

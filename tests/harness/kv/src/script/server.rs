@@ -33,7 +33,7 @@ pub struct ServiceScript {
     /// The log size at which S0 takes a snapshot. A change takes effect at the next restart.
     pub limit: Rc<Cell<Option<usize>>>,
     /// The gate between Raft and the service on S0. Set once a script calls `hold_service`.
-    gate: Rc<RefCell<Option<Gate>>>,
+    pub(super) gate: Rc<RefCell<Option<Gate>>>,
 }
 
 /// A request that was sent once, labelled with its text. The call may return without a reply.

@@ -290,6 +290,18 @@ impl Observer for Snapshots {
         // Saving the same snapshot again is a different cost, which the Raft checks measure.
         let state = body.as_any().downcast_ref::<PersistentState>();
         let covered = state.map(|state| state.last_included.index);
+        // An installed snapshot comes from another server's service, so the bound is that of the whole cluster.
+        if let Some(covered) = covered.filter(|&covered| blob.is_some() && covered > self.delivered.get().0) {
+            self.context.fail(
+                rule::SNAPSHOT_COVERS_RECEIVED,
+                "the snapshot's index is that of the last entry that the service has applied",
+                format_args!(
+                    "S{server} saved a snapshot up to entry {covered}, but no service had received more \
+                     than entry {}",
+                    self.delivered.get().0
+                ),
+            );
+        }
         let is_new =
             covered.is_none_or(|covered| std::mem::replace(&mut counted.covered, covered) != covered);
         let limit = counted.limit.unwrap_or(0);

@@ -38,6 +38,10 @@ pub(crate) struct Services {
     is_staggered: Cell<bool>,
     /// True if a service calls `get_state` on its server after each message.
     calls_back: Cell<bool>,
+    /// The servers whose services take a snapshot at one particular index.
+    pub(super) snapshot_at: RefCell<BTreeMap<ServerId, Index>>,
+    /// See [`Services::keep_busy`].
+    busy_for: Cell<Option<Duration>>,
 }
 
 /// The number of padding bytes that a snapshot contains for each entry it covers.
@@ -55,6 +59,8 @@ impl Services {
             snapshot_on: Cell::new(None),
             is_staggered: Cell::new(false),
             calls_back: Cell::new(false),
+            snapshot_at: RefCell::default(),
+            busy_for: Cell::new(None),
         }
     }
 
@@ -80,7 +86,7 @@ impl Services {
     fn snapshots_due(&self, server: ServerId, index: Index) -> usize {
         let every = self.snapshot_every.get();
         if every == 0 || self.snapshot_on.get().is_some_and(|only| only != server) {
-            return 0;
+            return usize::from(self.snapshot_at.borrow().get(&server) == Some(&index));
         }
         if !self.is_staggered.get() {
             return usize::from(index.is_multiple_of(every));
@@ -90,6 +96,11 @@ impl Services {
             true => 1 + index % 2,
             false => 0,
         }
+    }
+
+    /// Makes the next message take this long, so that the following ones queue up.
+    pub(crate) fn keep_busy(&self, span: Duration) {
+        self.busy_for.set(Some(span));
     }
 
     pub(crate) fn call_back(&self) {
@@ -156,6 +167,9 @@ impl Services {
                 ApplyMsg::Snapshot { index, .. } => index,
             };
             self.applied.borrow_mut()[incarnation.server] = index;
+            if let Some(span) = self.busy_for.take() {
+                labrpc::thread::sleep(span);
+            }
             if self.calls_back.get() {
                 raft.get_state();
             }

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use std::rc::Rc;
 
 use harness_core::limits::{AGREED_POLL, ANSWER_WITHIN, APPLIED_WITHIN, SCRIPT_POLL};
-use harness_core::{names, node_of, rule};
+use harness_core::{Scope, names, node_of, rule};
 use labraft::{EntryId, InstallSnapshotArgs, ServerId};
 use labrpc::{Peer, thread};
 
@@ -23,7 +23,7 @@ pub(super) struct Requests {
     /// Those that may arrive late or again, oldest first.
     sent: Vec<RaftRequest>,
     /// Those whose replies have not been awaited.
-    pending: Vec<(RaftRequest, Rc<RefCell<Option<RaftReply>>>)>,
+    pub(super) pending: Vec<(RaftRequest, Rc<RefCell<Option<RaftReply>>>)>,
 }
 
 impl Requests {
@@ -135,15 +135,16 @@ impl Model {
     /// The leader sends its log until S0 accepts it, or a higher term deposes the leader.
     pub(super) fn repair_log(&mut self) {
         let Some(leader) = self.peers.lock().leader else { return };
-        let log = self.peers.lock().all[leader].log.clone();
-        let (shared, last) = (log.shared_with(&self.estimate), log.last().index);
+        let shared = self.peers.lock().all[leader].log.shared_with(&self.estimate);
+        let missing = self.peers.lock().all[leader].log.0[shared..].to_vec();
+        let last = shared + missing.len();
         // The estimate may be too low, and S0 may reject a request that begins inside its snapshot. It may also have
         // dropped the first request, which can bring a new term.
         for previous in (0..=shared).rev().chain(shared + 1..=last).chain([shared]) {
             let args = self.peers.lock().request(leader, previous, usize::MAX);
             self.deliver(RaftRequest::Append(args));
             if self.await_replies().is_some_and(|reply| reply.is_positive()) {
-                self.estimate.merge(0, &log.0);
+                self.estimate.merge(shared, &missing);
                 return;
             }
             if self.peers.lock().leader.is_none() {
@@ -155,6 +156,11 @@ impl Model {
             format_args!("S0 accepts the entries of its leader, S{leader}, from where their logs match"),
             format_args!("S0 rejected S{leader}'s AppendEntries with every prev_log_index from 0 to {last}"),
         );
+    }
+
+    /// Makes S0 an up-to-date follower of the peer that leads.
+    pub(super) fn follow(&mut self) {
+        if self.context.scope() >= Scope::Logs { self.catch_up() } else { self.repair_log() }
     }
 
     pub(super) fn catch_up(&mut self) {

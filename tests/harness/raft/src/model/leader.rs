@@ -1,5 +1,7 @@
 //! The steps in which S0 leads.
 
+use std::cell::Cell;
+use std::rc::Rc;
 use std::time::Duration;
 
 use harness_core::limits::{
@@ -7,17 +9,17 @@ use harness_core::limits::{
 };
 use harness_core::{Violation, node_of, rule};
 use labraft::{AppendEntriesArgs, Command, Entry, EntryId, InstallSnapshotArgs, ServerId, Term};
-use labrpc::{Effect, Kinds, Leg, LinkRule, Links, Request};
+use labrpc::{Effect, Kinds, Leg, LinkRule, Links, Request, thread};
 
 use super::peers::PEERS;
 use super::plan::Fault;
-use super::{Model, S0, incarnation};
+use super::{LATENCY, Model, S0, incarnation};
 use crate::idle;
 use crate::script::command;
 
 impl Model {
     /// S0's term, if it is leader and no peer has a higher one.
-    fn leads(&self) -> Option<Term> {
+    pub(super) fn leads(&self) -> Option<Term> {
         let (term, is_leader) = self.or_fail(self.server.get_state(self.world()))?;
         self.monitor.state(incarnation(self.world()), None, term, is_leader);
         (is_leader && term >= self.peers.lock().term()).then_some(term)
@@ -39,7 +41,7 @@ impl Model {
         // S0's log may be too old, or S0 may be waiting for a held message.
         self.heal();
         self.elect(PEERS[0]);
-        self.catch_up();
+        self.follow();
         let limit = 2 * SILENCE_MAX;
         if !self.wins_within(limit) {
             self.context.fail(
@@ -82,6 +84,28 @@ impl Model {
         Some(entry)
     }
 
+    pub(super) fn begin_start(&mut self) {
+        let (command, of) = (self.fresh_command(), incarnation(self.world()));
+        let (monitor, watcher) = (self.monitor.clone(), self.watcher.clone());
+        self.server.begin_start(
+            self.world(),
+            command.clone(),
+            || (),
+            move |entry| {
+                monitor.started(of, None, entry, &command);
+                watcher.own_log.set(watcher.own_log.get().max((entry.term, entry)));
+            },
+        );
+    }
+
+    pub(super) fn begin_query(&self) {
+        let (monitor, of, is_over) =
+            (self.monitor.clone(), incarnation(self.world()), Rc::new(Cell::new(false)));
+        self.server.keep_asking(self.world(), is_over.clone(), move |term| monitor.claimed(of, term));
+        thread::sleep(LATENCY / 10);
+        is_over.set(true);
+    }
+
     pub(super) fn set_link(&mut self, peer: ServerId, fault: Option<(Fault, Leg)>) {
         let world = self.context.world();
         self.links[peer].drain(..).for_each(|rule| _ = world.remove_rule(rule));
@@ -103,7 +127,7 @@ impl Model {
         }
     }
 
-    fn heal(&mut self) {
+    pub(super) fn heal(&mut self) {
         let rules = std::mem::take(&mut self.links).concat();
         rules.iter().for_each(|&rule| _ = self.world().remove_rule(rule));
         if self.world().release(|_| true) > 0 || !rules.is_empty() {

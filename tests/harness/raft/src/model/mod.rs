@@ -5,13 +5,16 @@
 //!
 //! `plan.rs` draws the steps, and `peers.rs` is the model. The monitor checks S0's safety as in any cluster.
 //! `follower.rs` and `leader.rs` execute the steps for S0's two roles, and check that it makes progress.
+//! After the random plan, `races.rs` preempts S0 at every point of the short `episodes.rs`.
 
+mod episodes;
 mod follower;
 mod leader;
 mod peers;
 mod plan;
+mod races;
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::fmt::Display;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
@@ -19,7 +22,9 @@ use std::time::Duration;
 
 use harness_core::limits::ANSWER_WITHIN;
 use harness_core::{Context, Deadline, Incarnation, Scope, Violation, node_of};
-use labraft::{AppendEntriesArgs, EntryId, InstallSnapshotArgs, RequestVoteArgs, ServerId, Term};
+use labraft::{
+    AppendEntriesArgs, EntryId, InstallSnapshotArgs, PersistentState, RequestVoteArgs, ServerId, Term,
+};
 use labrpc::{
     Effect, Event, Handlers, Kinds, Leg, LinkRule, LinkRuleId, Links, Observer, Purpose, Request, What,
     World, thread,
@@ -44,9 +49,12 @@ const STALL: Duration = Duration::from_millis(10);
 
 /// Runs a model-based test with [`MODEL_SERVERS`] servers. The context's scope determines what S0 must support.
 pub fn run_model(context: &Context) {
-    let mut model = Model::new(context);
+    let monitor = Monitor::for_model(context);
+    context.observe(monitor.clone());
+    context.nodes().add_to(context.world());
+    let mut model = Model::new(monitor);
     let plan = plan::draw(context.world().stream(Purpose::Faults, 0), context.scope());
-    for (number, step) in (1..).zip(plan) {
+    for (number, &step) in (1..).zip(&plan) {
         if context.begin_step(number) {
             model.execute(step);
         }
@@ -54,6 +62,7 @@ pub fn run_model(context: &Context) {
     model.await_replies();
     // S0 may still be applying entries.
     thread::sleep(2 * STALL);
+    model.enumerate_races(plan.len() + 1);
 }
 
 struct Model {
@@ -73,12 +82,14 @@ struct Model {
     commands: usize,
     /// The faults on S0's link to each peer.
     links: [Vec<LinkRuleId>; MODEL_SERVERS],
+    /// True while the steps are part of a race, which has one description for all of them.
+    is_racing: bool,
 }
 
 impl Model {
-    fn new(context: &Context) -> Model {
-        let (world, monitor) = (context.world(), Monitor::install_for_model(context));
-        context.nodes().add_to(world);
+    fn new(monitor: Rc<Monitor>) -> Model {
+        let context = &monitor.context().clone();
+        let world = context.world();
         let peers = Arc::new(Mutex::new(Peers::default()));
         peers.lock().sends_hints = world.seed().is_multiple_of(2);
         // Only the stage that teaches the follower's commit rule charges for it.
@@ -88,6 +99,7 @@ impl Model {
             peers: peers.clone(),
             own_log: Cell::default(),
             stall: Cell::default(),
+            disks: RefCell::default(),
         });
         monitor.observe_before(watcher.clone());
         PEERS.into_iter().for_each(|peer| start_peer(world, peer, &peers));
@@ -105,6 +117,7 @@ impl Model {
             newest: NO_ENTRY,
             commands: 0,
             links: Default::default(),
+            is_racing: false,
         };
         model.boot();
         model
@@ -112,6 +125,7 @@ impl Model {
 
     fn execute(&mut self, step: Step) {
         match step {
+            _ if step.scope() > self.context.scope() => {}
             Step::Elect(peer) => _ = self.elect(peer),
             Step::RequestVote { is_rival } => self.request_vote(is_rival),
             Step::SplitVote => self.split_vote(),
@@ -129,6 +143,9 @@ impl Model {
             }
             Step::CatchUp => self.catch_up(),
             Step::Lead(commands) => self.submit(commands),
+            Step::Submit => self.begin_start(),
+            Step::Query => self.begin_query(),
+            Step::BusyService(span) => self.services.keep_busy(span),
             Step::Link(peer, fault) => self.set_link(peer, fault),
             Step::Release(peer) => {
                 self.describe(format_args!("the held messages between S0 and S{peer} arrive"));
@@ -185,7 +202,9 @@ impl Model {
     }
 
     fn describe(&self, action: impl Display) {
-        self.context.describe_step(&action);
+        if !self.is_racing {
+            self.context.describe_step(&action);
+        }
     }
 
     fn or_fail<T>(&self, result: Result<T, Violation>) -> T {
@@ -201,6 +220,8 @@ struct Watcher {
     own_log: Cell<(Term, EntryId)>,
     /// A pending [`Step::Stall`].
     stall: Cell<Option<u32>>,
+    /// The peers' states, as far as the monitor has seen them.
+    disks: RefCell<[PersistentState; MODEL_SERVERS]>,
 }
 
 impl Observer for Watcher {
@@ -209,7 +230,12 @@ impl Observer for Watcher {
         match event.what {
             What::Sent(message) => {
                 let saves = std::mem::take(&mut self.peers.lock().saves);
-                saves.iter().for_each(|(peer, state, kept)| monitor.model_saved(*peer, state, *kept));
+                for (peer, term, kept, entries) in saves {
+                    let disk = &mut self.disks.borrow_mut()[peer];
+                    disk.current_term = term;
+                    disk.log.splice(kept.., entries);
+                    monitor.model_saved(peer, disk, kept);
+                }
                 let kind = message.kind;
                 if ![AppendEntriesArgs::KIND, RequestVoteArgs::KIND, InstallSnapshotArgs::KIND]
                     .contains(&kind)

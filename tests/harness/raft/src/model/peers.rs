@@ -3,7 +3,7 @@
 use harness_core::majority;
 use labraft::{
     AppendEntriesArgs, AppendEntriesReply, ConflictHint, Entry, EntryId, Index, InstallSnapshotArgs,
-    InstallSnapshotReply, PersistentState, RequestVoteArgs, RequestVoteReply, ServerId, Term,
+    InstallSnapshotReply, RequestVoteArgs, RequestVoteReply, ServerId, Term,
 };
 
 use crate::entry_id::{entry_id, last_log_entry, last_sent_entry, previous_entry, up_to_date};
@@ -75,8 +75,8 @@ pub(super) struct Peers {
     pub(super) sends_hints: bool,
     /// True if `leader_commit` never exceeds the last entry of its request, so that S0 need not bound it.
     pub(super) bounds_commit: bool,
-    /// The changes that the monitor has yet to see: the peer, its state, and how many entries it has kept.
-    pub(super) saves: Vec<(ServerId, PersistentState, usize)>,
+    /// The changes that the monitor has yet to see: the peer, its term, how many entries it has kept, and its new ones.
+    pub(super) saves: Vec<(ServerId, Term, usize, Vec<Entry>)>,
     /// The last term in which the peers voted among themselves.
     voted_in: Term,
 }
@@ -130,9 +130,14 @@ impl Peers {
 
     /// Copies the leader's log to `followers`, and commits it if Figure 2 allows.
     pub(super) fn replicate(&mut self, leader: ServerId, followers: &[ServerId]) {
-        let log = self.all[leader].log.clone();
-        followers.iter().for_each(|&peer| self.store(peer, 0, &log.0));
-        let last = log.last();
+        for &peer in followers {
+            let (log, own) = (&self.all[leader].log, &self.all[peer].log);
+            // Logs that share an entry share all earlier ones.
+            let shared = (0..=own.0.len()).rfind(|&index| log.holds(own.at(index))).unwrap_or(0);
+            let missing = log.0[shared..].to_vec();
+            self.store(peer, shared, &missing);
+        }
+        let last = self.all[leader].log.last();
         let replicas = PEERS.iter().filter(|&&peer| self.all[peer].log.holds(last)).count();
         if last.term == self.all[leader].term && replicas >= majority(MODEL_SERVERS) {
             self.all[leader].commit_index = last.index;
@@ -162,8 +167,7 @@ impl Peers {
     }
 
     fn save(&mut self, id: ServerId, kept: usize) {
-        let (current_term, log) = (self.all[id].term, self.all[id].log.0.clone());
-        self.saves.push((id, PersistentState { current_term, log, ..PersistentState::default() }, kept));
+        self.saves.push((id, self.all[id].term, kept, self.all[id].log.0[kept..].to_vec()));
     }
 
     fn commit(&mut self, id: ServerId, index: Index) {

@@ -51,6 +51,12 @@ pub(super) enum Step {
     CatchUp,
     /// S0 leads, and receives this many commands.
     Lead(usize),
+    /// S0 receives a command, whatever its role. The test does not wait for `start` to return.
+    Submit,
+    /// Likewise for `get_state`.
+    Query,
+    /// S0's service takes this long for its next message.
+    BusyService(Duration),
     /// Replaces the fault that affects S0's replication to this peer.
     Link(ServerId, Option<(Fault, Leg)>),
     /// The messages that are held between S0 and this peer arrive.
@@ -64,6 +70,20 @@ pub(super) enum Step {
     Restart,
     /// S0's service takes a snapshot at every multiple of this index.
     SnapshotEvery(usize),
+}
+
+impl Step {
+    /// The first scope that has this step. In an earlier one, it does nothing.
+    pub(super) fn scope(self) -> Scope {
+        match self {
+            Step::SendSnapshot { .. } | Step::SnapshotEvery(_) => Scope::Snapshots,
+            Step::DiskDelay(_) | Step::Restart => Scope::Disk,
+            Step::Append(_) | Step::CatchUp | Step::Submit | Step::BusyService(_) | Step::Lead(1..) => {
+                Scope::Logs
+            }
+            _ => Scope::Elections,
+        }
+    }
 }
 
 /// The index from which a request's `prev_log_index` is counted back.
@@ -190,12 +210,7 @@ impl Plan {
     }
 
     fn add(&mut self, step: Step) {
-        let needs = match step {
-            Step::SendSnapshot { .. } | Step::SnapshotEvery(_) => Scope::Snapshots,
-            Step::DiskDelay(_) | Step::Restart => Scope::Disk,
-            _ => Scope::Logs,
-        };
-        if needs <= self.scope {
+        if step.scope() <= self.scope {
             self.steps.push(step);
         }
     }

@@ -7,7 +7,8 @@ pub(super) const CAUSES: &[Cause] = causes! {
         READS_WHAT_WAS_WRITTEN:
             "a get was served from memory, or returned a value read before its entry was applied";
         EXECUTED_ONCE [Checkpoint]:
-            "there are no sessions; or the comparison misses an equal or a lower sequence number; or sessions are checked or updated only before `start`";
+            "there are no sessions; or the comparison misses an equal or a lower sequence number; or \
+             sessions are checked or updated only before `start`";
         EXECUTED_ONCE [Unrecorded]: "the client retries with a new sequence number";
         WRITES_STAY:
             "the server replied Ok before the entry was applied, after a timeout, or for another entry at the same index; or two clients share an ID";

@@ -9,7 +9,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use harness_core::Context;
-use harness_core::source_files::is_students;
+use harness_core::source_files::{is_above_raft, is_students};
 use labraft::ServerId;
 use labrpc::{ThreadInfo, ThreadRole, World};
 
@@ -22,6 +22,7 @@ pub(super) struct Unlocks(Rc<RefCell<State>>);
 #[derive(Default)]
 struct State {
     world: Option<World>,
+    has_service: bool,
     places: Vec<&'static Location<'static>>,
     /// The lines outside the code under test.
     ignored: Vec<&'static Location<'static>>,
@@ -44,6 +45,7 @@ impl Unlocks {
     pub(super) fn follow(context: &Context) -> Unlocks {
         let unlocks = Unlocks::default();
         unlocks.0.borrow_mut().world = Some(context.world().clone());
+        unlocks.0.borrow_mut().has_service = context.scope() >= harness_core::Scope::Service;
         // The simulator owns the hook, so the hook must not own the simulator.
         let (state, nodes) = (Rc::downgrade(&unlocks.0), context.nodes());
         context.world().stall_after_unlocks(move |node, at| {
@@ -74,7 +76,8 @@ impl State {
     fn unlocked(&mut self, server: ServerId, at: &'static Location<'static>) -> Option<Duration> {
         let known = self.places.iter().position(|&place| place == at);
         if known.is_none() && !self.ignored.contains(&at) {
-            if !is_students(at.file()) {
+            // Lab 2 has tried the lines of Raft, which would crowd out those of a service.
+            if !is_students(at.file()) || (self.has_service && !is_above_raft(at.file())) {
                 self.ignored.push(at);
             } else if !is_awaited() {
                 self.places.push(at);

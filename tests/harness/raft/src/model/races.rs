@@ -1,0 +1,126 @@
+//! Runs each episode against each rival, once for every point at which one of S0's threads can be preempted.
+//!
+//! The monitor's safety checks judge what the thread does when it resumes. S0 must also catch up before the next
+//! episode.
+
+use std::mem;
+use std::rc::{Rc, Weak};
+use std::time::Duration;
+
+use harness_core::limits::SILENCE_MAX;
+use harness_core::preemptions::{BRIEFLY, Preemptions};
+use harness_core::{cases, node_of};
+use labrpc::{Event, Observer, What};
+
+use super::episodes::{self, End, Episode, OTHER_VOTE, Rival};
+use super::peers::PEERS;
+use super::plan::Step;
+use super::{LATENCY, MODEL_SERVERS, Model, S0, exactly};
+use crate::message::RaftReply;
+use crate::monitor::Monitor;
+use crate::script::Script;
+
+impl Script {
+    /// Ends the script, replaces S0 with a new server, and preempts that at every point of the stage's episodes.
+    ///
+    /// # Panics
+    ///
+    /// If the script does not have five servers.
+    pub fn enumerate_races(&mut self) {
+        assert_eq!(self.servers(), MODEL_SERVERS);
+        let (context, observers) = self.vacate();
+        context.note_setup(|| {
+            format!("S0 was replaced with a new server at t={:.3}s", self.now().as_secs_f64())
+        });
+        let monitor = Monitor::for_model(context);
+        observers.replace(monitor.clone());
+        Model::new(monitor).enumerate_races(1);
+    }
+}
+
+impl Model {
+    /// Runs this seed's share of the races, as steps from this number on.
+    pub(super) fn enumerate_races(&mut self, first_step: usize) {
+        let (context, mut election_time) = (self.context.clone(), None);
+        let episodes = Vec::from_iter(episodes::all().filter(|episode| episode.scope <= context.scope()));
+        let rivals = Rival::ALL.into_iter().filter(|&(_, scope, _)| scope <= context.scope());
+        let races =
+            rivals.flat_map(|(rival, _, name)| episodes.iter().map(move |episode| (episode, rival, name)));
+        let preemptions = Preemptions::install(&context, None);
+        self.monitor.observe_after(Rc::new(Inputs(Rc::downgrade(&preemptions))));
+        self.is_racing = true;
+        self.watcher.stall.take();
+        self.execute(Step::DiskDelay(LATENCY));
+        self.world().set_unreachable(exactly(10 * LATENCY));
+        for (number, (episode, rival, name)) in (first_step..).zip(cases::share(&context, races)) {
+            if context.begin_step(number) {
+                let name = format!("S0 {}; while one thread is stalled, {name}", episode.name);
+                context.describe_step(&name);
+                let span = match rival {
+                    Rival::Election => *election_time.get_or_insert_with(|| self.election_time()),
+                    _ => BRIEFLY,
+                };
+                preemptions.enumerate(&name, || self.race(&preemptions, episode, rival, span));
+            }
+        }
+    }
+
+    /// A time within which S0 wins an election. Timeouts rarely vary by more than a factor of two.
+    fn election_time(&mut self) -> Duration {
+        self.reset();
+        let begun = self.world().now();
+        self.execute(Step::Lead(0));
+        (2 * (self.world().now() - begun)).min(SILENCE_MAX / 4) + BRIEFLY
+    }
+
+    /// Makes S0 an up-to-date follower, without faults.
+    fn reset(&mut self) {
+        self.heal();
+        self.execute(Step::SnapshotEvery(0));
+        self.elect(PEERS[0]);
+        self.follow();
+    }
+
+    /// Runs the episode once. Returns false if it has reached no new point.
+    fn race(&mut self, preemptions: &Preemptions, episode: &Episode, rival: Rival, span: Duration) -> bool {
+        self.reset();
+        episode.setup.iter().for_each(|&step| self.execute(step));
+        let term = self.watcher.own_log.get().0;
+        preemptions.arm(span);
+        episode.inputs.iter().for_each(|&step| self.execute(step));
+        let is_suspended = match episode.end {
+            End::After(limit) => preemptions.await_suspension(limit, || false),
+            End::Election => {
+                preemptions.await_suspension(SILENCE_MAX, || self.watcher.own_log.get().0 > term)
+            }
+        };
+        if is_suspended {
+            // The rival must not wait for the suspended handler.
+            let pending = mem::take(&mut self.requests.pending);
+            let is_leader = self.watcher.own_log.get().0 == self.peers.lock().term();
+            rival.steps(episode, is_leader).into_iter().for_each(|step| self.execute(step));
+            preemptions.await_resumption();
+            self.requests.pending.extend(pending);
+            // These reveal a role or a vote that the thread has overwritten.
+            if self.leads().is_none() && self.peers.lock().leader.is_some() {
+                self.execute(OTHER_VOTE);
+            }
+        }
+        self.await_replies();
+        is_suspended
+    }
+}
+
+/// Reports the messages that S0 receives.
+struct Inputs(Weak<Preemptions>);
+
+impl Observer for Inputs {
+    fn observe(&self, event: &Event<'_>) {
+        if let (What::Delivered(message), Some(preemptions)) = (event.what, self.0.upgrade())
+            && message.to == node_of(S0)
+        {
+            let reply = message.body.and_then(RaftReply::of);
+            preemptions.note_input((message.kind, reply.map(|reply| reply.is_positive())));
+        }
+    }
+}
