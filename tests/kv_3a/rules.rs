@@ -9,6 +9,7 @@ mod log;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use harness::cases;
 use harness::{Answer, Graded, RequestCase, Sent, ServiceScript, Tried, append_of, get_of, put_of, rule};
 
 /// The client tries each server in turn, moving on if it is rejected or gets no reply, until a server executes the
@@ -26,6 +27,10 @@ pub(super) fn client_finds_leader(test: Graded) {
         }
         script.refuse_next(40);
         script.append(client, "late");
+        if cases::is_extreme(script.seed()) {
+            script.begin_outage(cases::LONG_TIME, script.seed() % 20 < 10);
+            script.append(client, "much later");
+        }
     });
 }
 
@@ -58,7 +63,8 @@ pub(super) fn requests_keep_their_number(test: Graded) {
             if let Some(before) = latest.insert(first.client, first.number) {
                 script.expect(
                     rule::NUMBERS_INCREASE,
-                    "a higher sequence number for each new write, so that servers can recognize late duplicates",
+                    "a higher sequence number for each new write, so that servers can recognize late \
+                     duplicates",
                     first.number > before,
                     format_args!(
                         "{operation} has sequence number {}, but the client's previous write had {before}",
@@ -67,6 +73,14 @@ pub(super) fn requests_keep_their_number(test: Graded) {
                 );
             }
         }
+        let [first, second] = [(); 2]
+            .map(|()| script.append(clients[0], "same").last().map(|tried| (tried.client, tried.number)));
+        script.expect(
+            rule::OWN_NUMBER,
+            "a new sequence number for each operation, even if it equals the last one",
+            first != second,
+            "C0 appended the same value twice, with the same sequence number",
+        );
         if script.seed() % 10 == 2 {
             script.check_ids_differ();
         }
@@ -197,24 +211,44 @@ pub(super) fn repeated_request_once(test: Graded) {
         for other in 0..OTHER_CLIENTS {
             script.ask(&put_of(0x1000 + other, 1, "other", "x"));
         }
+        let later = script.age(|client| put_of(client, 1, "other", "x"));
         script.ask(&second);
-        let story =
-            format!("append(\"k\", \"b\") was retried after {OTHER_CLIENTS} other clients had written");
+        let story = format!(
+            "append(\"k\", \"b\") was retried after {OTHER_CLIENTS} other clients had written{later}"
+        );
         check_value(script, 3, "ab", &story);
         // A server need not accept sequence number 0 unless its own client sends it.
         if script.first_number_of_client() == Some(0) {
             script.ask(&append_of(0xc3, 0, "k", "c"));
-            let story = "your client's sequence numbers start at 0. S0 executed first writes with sequence number \
-                         1, and replied Ok to a new client's append(\"k\", \"c\") with sequence number 0";
+            let story = "your client's sequence numbers start at 0. S0 executed first writes with \
+                         sequence number 1, and replied Ok to a new client's append(\"k\", \"c\") with \
+                         sequence number 0";
             check_value(script, 4, "abc", story);
         }
+        // Only the sequence number identifies a duplicate.
+        (1..=2).for_each(|number| script.ask(&append_of(0xc6, number, "same", "a")));
+        let value = script.ask(&get_of(0xc6, 3, "same"));
+        script.raft.expect(
+            rule::EXECUTED_ONCE,
+            "get(\"same\") returns \"aa\"",
+            value == "aa",
+            format_args!(
+                "a client appended \"a\" with sequence numbers 1 and 2; now get(\"same\") \
+                 returns {value:?}"
+            ),
+        );
     });
 }
 
 /// An append that appears in the log twice, because it was retried before it committed, takes effect only once.
 /// So does any kind of request that a new leader appends again.
+///
+/// The server must also stay safe if one of its threads is preempted at any point.
 pub(super) fn logged_twice_executed_once(test: Graded) {
-    test.with_service_script(3, None, log::logged_twice_executed_once);
+    test.with_service_script(3, None, |script| {
+        log::logged_twice_executed_once(script);
+        script.enumerate_races();
+    });
 }
 
 /// Waits for the reply to an operation, and checks that it is not Ok. `why` explains why Ok would be wrong.

@@ -19,6 +19,8 @@ const BUSY: u64 = 0xc2;
 const BUSY_AGAIN: u64 = 0xc3;
 
 /// A server takes a snapshot when its log reaches the limit, even if the entries change nothing.
+///
+/// The snapshot ends at the last entry that the service has applied.
 pub(super) fn snapshot_at_limit(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         script.raft.elect();
@@ -28,6 +30,7 @@ pub(super) fn snapshot_at_limit(test: Graded) {
         } else {
             script.check_log_stays_short("duplicate writes", |_, key| append_of(EARLY, 1, key, ""));
         }
+        script.check_snapshot_index(|client, value| put_of(client, 1, "busy", value));
     });
 }
 
@@ -48,9 +51,14 @@ pub(super) fn starts_from_snapshot(test: Graded) {
 pub(super) fn sessions_survive_restart(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         restart_from_snapshot(script, check_deduplicates);
+        let later = script.age(|client| put_of(client, 1, "other", "x"));
+        if !later.is_empty() {
+            script.restart_as_leader();
+        }
         retry_early(script);
-        let story = "S0 took a snapshot and restarted, and append(\"early\", \"b\") was retried";
-        check_early(script, rule::SESSIONS_IN_SNAPSHOT, story);
+        let story =
+            format!("S0 took a snapshot and restarted, and append(\"early\", \"b\") was retried{later}");
+        check_early(script, rule::SESSIONS_IN_SNAPSHOT, &story);
     });
 }
 
@@ -69,12 +77,15 @@ pub(super) fn snapshot_becomes_state(test: Graded) {
 }
 
 /// A client retries the last append covered by another server's snapshot.
+///
+/// The server must also stay safe if one of its threads is preempted at any point.
 pub(super) fn sessions_arrive_with_snapshot(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         receive_snapshot(script, check_deduplicates);
         retry_early(script);
         let story = "S0 started empty and received a snapshot, and append(\"early\", \"b\") was retried";
         check_early(script, rule::SESSIONS_IN_SNAPSHOT, story);
+        script.enumerate_races();
     });
 }
 

@@ -6,6 +6,7 @@
 mod acknowledgements;
 mod commits;
 mod denied_votes;
+mod extremes;
 mod overlaps;
 mod refusals;
 
@@ -112,6 +113,7 @@ pub(super) fn append_table(test: Graded) {
                 format_args!("S0 {did} {what} {place}"),
             );
         }
+        extremes::long_request(script);
     });
 }
 
@@ -277,6 +279,8 @@ pub(super) fn backs_up(test: Graded) {
 }
 
 /// A leader does not backtrack past the beginning of the log, even if many delayed rejections arrive together.
+///
+/// Nor does it give up on a follower that is unreachable for minutes.
 pub(super) fn late_refusals(test: Graded) {
     test.with_script(3, |script| {
         script.replicate(1, append(3, 1, NO_ENTRY, &[1], 0));
@@ -297,6 +301,7 @@ pub(super) fn late_refusals(test: Graded) {
             log == [1, term],
             format_args!("S1's log has entries with terms {log:?}"),
         );
+        extremes::long_outage(script, &log);
     });
 }
 

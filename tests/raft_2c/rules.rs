@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use harness::cases;
 use harness::{
     FollowerLog, Graded, NO_ENTRY, POLL_INTERVAL, SILENCE_MAX, Script, append, command, entry_id, heartbeat,
     index_of, rule, terms_of, vote_request, vote_request_with,
@@ -115,6 +116,21 @@ pub(super) fn entries_survive(test: Graded) {
             script.append_entries(1, append(term, 1, entry_id(3, 5), &[5], 0)).success,
             "S0 rejected an entry that follows entry 3",
         );
+        if cases::is_extreme(script.world().seed()) {
+            let term = script.lead(1);
+            store(script, append(term, 1, entry_id(4, 5), &[term; cases::MANY], 0));
+            script.restart();
+            let last = entry_id(4 + cases::MANY, term);
+            script.expect(
+                rule::STORED_IS_KEPT,
+                format_args!("S0 still has entry {last} after a crash"),
+                script.append_as_leader(1, append(term, 1, last, &[], 0)).success,
+                format_args!(
+                    "S0 acknowledged {} entries, restarted, and rejected a heartbeat after the last",
+                    last.index
+                ),
+            );
+        }
     });
 }
 

@@ -6,6 +6,7 @@
 mod hints;
 mod late;
 mod terms;
+mod transfers;
 
 use std::time::Duration;
 
@@ -21,6 +22,8 @@ use labrpc::{Leg, Moment};
 type Row = (&'static str, EntryId, &'static [Term], bool);
 
 /// The service's snapshot replaces the entries that it covers, including on disk.
+///
+/// After a restart, the service receives the entries that follow it.
 pub(super) fn snapshot_cuts_log(test: Graded) {
     test.with_script(3, |script| {
         take_snapshot(script);
@@ -30,6 +33,15 @@ pub(super) fn snapshot_cuts_log(test: Graded) {
             "S0's disk has a snapshot up to entry 3 of term 2, and entries 4 and 5 of term 2",
             disk.last_included == entry_id(3, 2) && terms_of(&script.disk()) == [2, 2],
             format_args!("S0's disk has {disk:?}"),
+        );
+        script.restart();
+        script.append_as_leader(1, append(3, 1, entry_id(5, 2), &[], 5));
+        let first = &script.wait_applied(1)[0];
+        script.expect(
+            rule::APPLIED_AFTER_SNAPSHOT,
+            "S0's service receives entry 4 first, because its snapshot covers entries up to 3",
+            matches!(first, ApplyMsg::Snapshot { index: 3, .. }) || index_of(first) == 4,
+            format_args!("after a restart, S0's service first received {first:?}"),
         );
     });
 }
@@ -270,6 +282,8 @@ pub(super) fn snapshot_overtakes_entries(test: Graded) {
 
 /// A leader that has discarded the entries a follower needs sends its snapshot, followed by the remaining entries.
 /// It steps down if an InstallSnapshot request or reply has a higher term.
+///
+/// It resends a snapshot that is lost, and a reply acknowledges only the snapshot that was sent.
 pub(super) fn leader_sends_snapshot(test: Graded) {
     test.with_script(3, |script| {
         // As a follower, S0 receives either the covered entries or the snapshot. None of its own messages has them.
@@ -300,6 +314,7 @@ pub(super) fn leader_sends_snapshot(test: Graded) {
             "S0 sent S1 the snapshot, but no AppendEntries that continues after it",
         );
         terms::higher_terms(script);
+        transfers::lost_and_overtaken(script);
     });
 }
 

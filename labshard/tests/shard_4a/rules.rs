@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use harness::cases;
 use harness::shard::{GroupScript, Setup, ShardCluster, X, Y, Z, append_to, put_to};
 use harness::{Graded, RequestCase, rule};
 use labrpc::{Effect, Kinds, Leg, LinkRule, Links};
@@ -165,6 +166,8 @@ pub(super) fn installed_shard_serves(test: Graded) {
 /// A duplicate write has no effect, even after a later write from the same client.
 ///
 /// This also holds at a new leader, and for a write that changed nothing.
+///
+/// The server must also stay safe if one of its threads is preempted at any point.
 pub(super) fn repeated_write_once(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = GroupScript::serving(script, &[1]);
@@ -177,6 +180,7 @@ pub(super) fn repeated_write_once(test: Graded) {
         };
         let (first, second) = (write(kind, "a", 1), write(next, "b", 2));
         [&first, &first, &second].into_iter().for_each(|write| _ = group.execute(write));
+        let later = group.age_with(1);
         // No client is waiting for the reply to this duplicate.
         let late = group.send(&first);
         group.raft.wait_until(Duration::from_secs(2), Duration::from_millis(10), || late.is_over());
@@ -184,7 +188,9 @@ pub(super) fn repeated_write_once(test: Graded) {
             1,
             if next == "put" { "b" } else { "ab" },
             rule::EXECUTED_ONCE,
-            &format!("the {kind} of \"a\" arrived twice before the {next} of \"b\", and once after it"),
+            &format!(
+                "the {kind} of \"a\" arrived twice before the {next} of \"b\", and once after it{later}"
+            ),
         );
         let unchanged = put_to(1, if next == "put" { "b" } else { "ab" }, 0xc2, 1);
         group.execute(&unchanged);
@@ -195,6 +201,14 @@ pub(super) fn repeated_write_once(test: Graded) {
         );
         let story = "duplicates of earlier writes arrived before S0 had reapplied its log";
         group.check_value(1, "c", rule::EXECUTED_ONCE, story);
+        (1..=2).for_each(|number| _ = group.execute(&append_to(1, "d", 0xc4, number)));
+        group.check_value(
+            1,
+            "cdd",
+            rule::EXECUTED_ONCE,
+            "a client appended \"d\" with sequence numbers 1 and 2",
+        );
+        harness::shard::enumerate_races(script);
     });
 }
 
@@ -250,12 +264,14 @@ pub(super) fn first_line_counts(test: Graded) {
     });
 }
 
-/// The first change waits for a group that is down, and then marks the configuration done.
+/// The first change waits for a group that is down or leaderless, and then marks the configuration done.
 pub(super) fn returns_when_installed(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
-        store.switch_off(Y);
+        store.make_unavailable(Y);
         let change = store.begin_change(&store.new_controller(), &[X, Y, Z]);
-        store.sleep_ms(10_000);
+        // Two seeds in a row have both kinds of outage.
+        let is_long = cases::is_extreme(store.seed() / 2);
+        store.sleep_ms(if is_long { cases::LONG_TIME.as_millis() as u64 } else { 10_000 });
         store.switch_on(Y);
         store.wait(change);
     });
@@ -313,14 +329,15 @@ pub(super) fn number_goes_along(test: Graded) {
     });
 }
 
-/// A decommissioned group never replies `NotHere`, so the client must move on without waiting for that reply.
+/// A decommissioned or leaderless group never replies `NotHere`, so the client must move on without waiting for that
+/// reply.
 pub(super) fn silent_group_is_left(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.configure("1 XXXXXXXX");
         let client = store.new_client();
         store.append(&client, [0]);
         store.configure("2 YYYYYYYY");
-        store.switch_off(X);
+        store.make_unavailable(X);
         store.append(&client, [0]);
     });
 }

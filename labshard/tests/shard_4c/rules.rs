@@ -87,7 +87,7 @@ pub(super) fn looks_again_when_silent(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         let controller = store.open(&[X]);
         // The controller blocks on either Freeze or Install.
-        let down = [X, Y][store.seed() as usize % 2];
+        let down = [Y, X][store.seed() as usize / 2 % 2];
         store.switch_off(down);
         let change = store.begin_change(&controller, &[Y]);
         store.wait_listed(&change, 2);
@@ -97,7 +97,7 @@ pub(super) fn looks_again_when_silent(test: Graded) {
             store.take_over();
             store.configure("3 ZZZZZZZZ");
             store.add_line("1 done");
-            [X, Y].into_iter().for_each(|group| store.switch_off(group));
+            [X, Y].into_iter().for_each(|group| store.make_unavailable(group));
         });
         store.wait(change);
     });
@@ -120,9 +120,12 @@ pub(super) fn frozen_after_restart(test: Graded) {
 }
 
 /// Another server's snapshot replaces the whole state of a server that has fallen behind.
+///
+/// The server must also stay safe if one of its threads is preempted at any point.
 pub(super) fn snapshot_arrives(test: Graded) {
     test.with_group_script(LIMIT, |script| {
         check_snapshot(script, GroupScript::next_server, "S0 fell behind and received a snapshot");
+        harness::shard::enumerate_races(script);
     });
 }
 

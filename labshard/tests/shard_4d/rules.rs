@@ -106,12 +106,13 @@ pub(super) fn duplicate_prepare(test: Graded) {
 /// A get is rejected while an attempt may still write its key, and a write also while an attempt has only read it.
 pub(super) fn locked_key_is_rejected(test: Graded) {
     test.with_participant_script(None, |script| {
-        let mut group = GroupScript::serving(script, &[1, 2, 3]);
+        let mut group = GroupScript::serving(script, &[1, 2, 3, 4]);
         let id = attempt_of(0xc1, 1);
         group.prepare(id, &[append("k1", "a")], &[]);
         group.prepare(id, &[get("k2")], &[""]);
         group.prepare(id, &[expect("k3", "")], &[]);
-        group.check_not_here(1, rule::KEYS_ARE_LOCKED, "a prepared attempt appends to \"k1\"");
+        let story = format!("a prepared attempt appends to \"k1\"{}", group.age_with(4));
+        group.check_not_here(1, rule::KEYS_ARE_LOCKED, &story);
         for write in [put_to(1, "x", PLAIN, 1), append_to(2, "x", PLAIN, 2), put_to(3, "x", PLAIN, 3)] {
             let seen = format!("a prepared attempt uses {:?}, but S0 executed {write:?}", write.key);
             let is_rejected = group.ask(&write) == Outcome::NotHere;
@@ -252,7 +253,7 @@ pub(super) fn late_prepare_is_stale(test: Graded) {
         };
         group.prepare(attempt(1), &write, &[]);
         group.resolve(attempt(1), 1, Commit);
-        check_stale(1, "the attempt was committed");
+        check_stale(1, &format!("the attempt was committed{}", group.age_with(1)));
         group.resolve(attempt(3), 1, Abort);
         check_stale(3, "the attempt was aborted before its Prepare arrived");
         group.resolve(attempt(1), 1, Commit);

@@ -73,9 +73,11 @@ pub(super) fn decision_outlives_locks(test: Graded) {
             group.resolve(id, 1, decision);
         }
         group.raft.sleep(Duration::from_secs(20));
+        group.age_with(1);
         for (id, decision, opposite) in cases {
-            let story =
-                format!("the decision was {decision:?}, and the primary shard resolved the attempt 20 s ago");
+            let story = format!(
+                "the decision was {decision:?}, and the primary shard resolved the attempt at least 20 s ago"
+            );
             group.check_decision(id, opposite, decision, rule::FIRST_PROPOSAL_WINS, &story);
         }
     });

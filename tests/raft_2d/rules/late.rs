@@ -131,6 +131,10 @@ pub(super) fn snapshot_overtakes_entries(script: &mut Script) {
     script.replicate(1, append(TERM, 1, NO_ENTRY, &[TERM; 8], 8));
     script.wait_applied(1);
     // Entry 1 keeps the service busy, and entries 2 to 8 are committed.
+    if script.world().seed().is_multiple_of(2) {
+        // A snapshot that the service has yet to receive must not make S0 drop a newer one.
+        script.install_snapshot(1, snapshot(TERM, 1, entry_id(10, TERM)));
+    }
     script.install_snapshot(1, snapshot(TERM, 1, entry_id(12, TERM)));
     wait_for(script, 12, "the snapshot up to entry 12");
     script.append_entries(1, append(NEXT, 1, entry_id(12, TERM), &[NEXT], 13));
