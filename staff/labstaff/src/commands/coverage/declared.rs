@@ -27,6 +27,8 @@ pub(super) struct Declared {
     pub(super) operations: Vec<String>,
     pub(super) faults: Vec<String>,
     pub(super) situations: Vec<String>,
+    /// The least number of distinct cases in each enumerated space.
+    pub(super) distinct: BTreeMap<String, usize>,
 }
 
 impl Declarations {
@@ -49,6 +51,7 @@ impl Declarations {
             operations: self.expand(&stage.operations)?,
             faults: self.expand(&stage.faults)?,
             situations: self.expand(&stage.situations)?,
+            distinct: stage.distinct.clone(),
         })
     }
 

@@ -31,4 +31,9 @@ impl Hits {
     pub(super) fn total(&self, situation: &str) -> u64 {
         self.0.get(situation).into_iter().flat_map(BTreeMap::values).sum()
     }
+
+    /// The number of distinct cases that were reached in a space. Their probes have the form `SPACE: CASE`.
+    pub(super) fn distinct(&self, space: &str) -> usize {
+        self.0.keys().filter(|probe| probe.split_once(": ").is_some_and(|(name, _)| name == space)).count()
+    }
 }

@@ -84,6 +84,11 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &CoverageArguments) -
 fn missed(measured: &[(Declared, Hits)]) -> Vec<String> {
     let of_stage = |(stage, hits): &(Declared, Hits)| {
         let missed = stage.all().into_iter().filter(|situation| hits.seeds(situation) == 0);
+        let short = stage.distinct.iter().filter(|&(space, &least)| hits.distinct(space) < least);
+        let missed = missed
+            .chain(short.map(|(space, least)| {
+                format!("{least} distinct {space}, but only {}", hits.distinct(space))
+            }));
         Vec::from_iter(missed.map(|situation| format!("{}: {situation}", stage.id)))
     };
     measured.iter().flat_map(of_stage).collect()
@@ -107,5 +112,13 @@ mod tests {
         let hits = Hits::of([(1, &metrics), (1, &metrics), (4, &metrics)].into_iter());
         assert_eq!((hits.seeds("crash"), hits.total("crash")), (2, 6));
         assert_eq!(missed(&[(stage, hits)]), ["9a: get during pause"]);
+    }
+
+    #[test]
+    fn repeating_a_case_does_not_cover_its_space() {
+        let stage = Declarations::parse("[stages.9a]\ndistinct.races = 2").unwrap().of("9a").unwrap();
+        let metrics = BTreeMap::from([(format!("{PROBE_PREFIX}races: one"), 2.0)]);
+        let hits = Hits::of([(1, &metrics), (2, &metrics)].into_iter());
+        assert_eq!(missed(&[(stage, hits)]), ["9a: 2 distinct races, but only 1"]);
     }
 }

@@ -26,10 +26,13 @@ pub(super) fn summary(measured: &[(Declared, Hits)]) -> String {
         let seeds = Vec::from_iter(stage.all().iter().map(|situation| hits.seeds(situation)));
         let rare = seeds.iter().filter(|seeds| (1..=RARE).contains(*seeds)).count();
         let never = seeds.iter().filter(|&&seeds| seeds == 0).count();
-        vec![stage.id.clone(), seeds.len().to_string(), rare.to_string(), never.to_string()]
+        let cases =
+            Vec::from_iter(stage.distinct.keys().map(|space| format!("{} {space}", hits.distinct(space))));
+        vec![stage.id.clone(), seeds.len().to_string(), rare.to_string(), never.to_string(), cases.join(", ")]
     };
     let header =
-        ["stage", "situations", &format!("on at most {RARE} seeds"), "never reached"].map(String::from);
+        ["stage", "situations", &format!("on at most {RARE} seeds"), "never reached", "distinct cases"]
+            .map(String::from);
     table(&header, measured.iter().map(row))
 }
 
@@ -40,7 +43,9 @@ pub(super) fn section(stage: &Declared, hits: &Hits) -> String {
     let row =
         |fault: &String| [vec![fault.clone()], stage.with_fault(fault).iter().map(cell).collect()].concat();
     let situations = stage.situations.iter().map(|situation| vec![situation.clone(), cell(situation)]);
+    let spaces = stage.distinct.keys().map(|space| vec![space.clone(), hits.distinct(space).to_string()]);
     let tables = [
+        table(&["space".into(), "distinct cases".into()], spaces),
         table(&header, stage.faults.iter().map(row)),
         table(&["situation".into(), "reached".into()], situations),
     ];
