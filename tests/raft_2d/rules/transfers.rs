@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use harness::cases::{LONG_TIME, is_extreme};
-use harness::{Arrived, FollowerLog, RaftRequest, Script, command, entry_id, rule, snapshot};
+use harness::{Arrived, FollowerLog, RaftRequest, Script, command, entry_id, node_of, rule, snapshot};
 use labraft::{Bytes, InstallSnapshotArgs};
 use labrpc::{Effect, Kinds, Leg, LinkRule, LinkRuleId, Links, Request};
 
@@ -69,9 +69,10 @@ pub(super) fn lost_and_overtaken(script: &mut Script) {
     );
 }
 
+/// Affects the transfers to S1. A leader may need one to S2 before it can commit.
 fn affect(script: &Script, leg: Leg, effect: Effect) -> LinkRuleId {
     script.world().add_rule(LinkRule {
-        links: Links::All,
+        links: if leg == Leg::Request { Links::To(node_of(1)) } else { Links::From(node_of(1)) },
         kinds: Kinds::Only(InstallSnapshotArgs::KIND),
         leg: Some(leg),
         effect,

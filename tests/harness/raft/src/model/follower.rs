@@ -140,7 +140,14 @@ impl Model {
         let last = shared + missing.len();
         // The estimate may be too low, and S0 may reject a request that begins inside its snapshot. It may also have
         // dropped the first request, which can bring a new term.
-        for previous in (0..=shared).rev().chain(shared + 1..=last).chain([shared]) {
+        let covered = self.monitor.saved_snapshot(S0).filter(|covered| (shared + 1..=last).contains(covered));
+        for previous in [shared]
+            .into_iter()
+            .chain(covered)
+            .chain((0..shared).rev())
+            .chain(shared + 1..=last)
+            .chain([shared])
+        {
             let args = self.peers.lock().request(leader, previous, usize::MAX);
             self.deliver(RaftRequest::Append(args));
             if self.await_replies().is_some_and(|reply| reply.is_positive()) {
