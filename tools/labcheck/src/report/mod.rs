@@ -101,7 +101,10 @@ fn lay_out<T>(
     let key = keys.iter().find(|(key, _)| *key == witness.key).map_or(&empty, |(_, key)| key);
     let tokens = Tokens::new(&key.ops);
     let page = Page {
-        subject: format!("KV history of key {}", quoted(&witness.key, 32)),
+        subject: match alias(&witness.key) {
+            Some(alias) => format!("KV history of key {alias} = {}", quoted(&witness.key, 32)),
+            None => format!("KV history of key {}", quoted(&witness.key, 32)),
+        },
         operations: history.operations().filter(|operation| operation.key == witness.key).count(),
         proof: &witness.proof,
         prefix: prefix::sentences(history, key, &tokens, |event| label(history, event)),
@@ -109,6 +112,14 @@ fn lay_out<T>(
         width,
     };
     format(&page, &KvSource { history, tokens: &tokens })
+}
+
+/// The width of the longest key that each operation repeats, with its quotes.
+const KEY_WIDTH: usize = 14;
+
+/// The name for a key that would leave no room for the values. A witness has only one key.
+fn alias(key: &str) -> Option<&'static str> {
+    (format!("{key:?}").chars().count() > KEY_WIDTH).then_some("K")
 }
 
 pub(crate) struct KvSource<'a> {
@@ -130,7 +141,10 @@ impl Source for KvSource<'_> {
             KvInput::Append(_) => "append",
         };
         let plain = |text: &str| Piece::Plain(text.to_owned());
-        let mut call = vec![Piece::Plain(format!("{name}({}", quoted(&operation.key, 16)))];
+        let mut call = vec![Piece::Plain(format!(
+            "{name}({}",
+            alias(&operation.key).map_or_else(|| quoted(&operation.key, KEY_WIDTH), String::from)
+        ))];
         for value in expected.into_iter().chain(operation.input.written().map(String::as_str)) {
             call.extend([plain(", "), Piece::Value(value.to_owned())]);
         }
