@@ -127,6 +127,16 @@ impl<T> Receiver<T> {
         self.recv_at(Location::caller())
     }
 
+    /// Shows `observer` each message as it is received. A simulated channel keeps its first observer; a real one has
+    /// none.
+    #[expect(unsafe_code)]
+    pub(crate) fn observe(&self, observer: impl Fn(&T) + Send + Sync + 'static) {
+        if let RawReceiver::Simulated(channel) = &self.0 {
+            // SAFETY: only a `Sender<T>` of the same `T` puts payloads into the channel.
+            _ = channel.observer.set(Box::new(move |payload| observer(unsafe { payload.as_ref() })));
+        }
+    }
+
     fn recv_at(&self, at: CallSite) -> Result<T, RecvError> {
         self.0.recv(at).map(|message| self.1.unpack(message))
     }

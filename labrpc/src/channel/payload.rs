@@ -27,6 +27,14 @@ impl Payload {
     /// # Safety
     ///
     /// The payload must have been created from a `T`.
+    pub(super) unsafe fn as_ref<T>(&self) -> &T {
+        // SAFETY: the pointer comes from a `Box<T>`, which this payload owns.
+        unsafe { self.value.cast().as_ref() }
+    }
+
+    /// # Safety
+    ///
+    /// The payload must have been created from a `T`.
     pub(super) unsafe fn into_inner<T>(self) -> T {
         // SAFETY: the pointer comes from a `Box<T>`, and `ManuallyDrop` keeps it from being freed again.
         *unsafe { Box::from_raw(ManuallyDrop::new(self).value.cast::<T>().as_ptr()) }

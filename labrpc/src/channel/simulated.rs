@@ -4,6 +4,7 @@
 //! is not enough: its node may crash before it runs.
 
 use std::collections::VecDeque;
+use std::sync::OnceLock;
 
 use super::payload::Payload;
 use super::{RecvTimeoutError, SendTimeoutError, TryRecvError, TrySendError};
@@ -20,7 +21,11 @@ pub(super) struct SimChannel {
     senders: WaitQueue,
     /// Threads waiting for a message.
     receivers: WaitQueue,
+    /// Called on the receiving thread, for each message.
+    pub(super) observer: OnceLock<Observer>,
 }
+
+type Observer = Box<dyn Fn(&Payload) + Send + Sync>;
 
 struct State {
     /// `None` means unbounded; 0 means a rendezvous channel.
@@ -84,6 +89,7 @@ impl SimChannel {
             is_rendezvous: capacity == Some(0),
             senders: WaitQueue::new(),
             receivers: WaitQueue::new(),
+            observer: OnceLock::new(),
         }
     }
 
@@ -222,6 +228,9 @@ impl SimChannel {
         kernel.update_provenance(|own| {
             (own.sender, own.cause, own.sending_thread) = (Some(message.at), message.cause, message.thread)
         });
+        if let Some(observer) = self.observer.get() {
+            observer(&message.value);
+        }
         Ok(message.value)
     }
 

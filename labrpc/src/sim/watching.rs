@@ -5,8 +5,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::World;
+use crate::channel::Receiver;
 use crate::units::nanos;
 use crate::watcher::{Provenance, Watcher};
+use crate::{Body, NodeId, What};
 
 #[doc(hidden)]
 impl World {
@@ -17,6 +19,18 @@ impl World {
     /// If the run already has a watcher.
     pub fn set_watcher(&self, watcher: Rc<dyn Watcher>) {
         self.sim().kernel.set_watcher(watcher);
+    }
+
+    /// In a recorded run, notes a fact on `node` for each message that is received from `channel`. The run is not
+    /// affected.
+    pub fn note_receipts<T: 'static, B: Body>(&self, node: NodeId, channel: &Receiver<T>, fact: fn(&T) -> B) {
+        if self.is_recording() {
+            channel.observe(move |message| {
+                if let Some(sim) = super::here() {
+                    sim.tell(&What::Fact { node, body: &fact(message) });
+                }
+            });
+        }
     }
 
     /// The line of the running thread's last call into labrpc.

@@ -108,7 +108,7 @@ pub(super) fn looks_again_when_silent(test: Graded) {
 pub(super) fn frozen_after_restart(test: Graded) {
     test.with_group_script(LIMIT, |script| {
         let story = "S0 restarted from a snapshot";
-        let mut group = check_snapshot(script, GroupScript::restart, story);
+        let mut group = check_snapshot(script, (GroupScript::restart, rule::SHARDS_IN_SNAPSHOT), story);
         group.check_filling(rule::SHARDS_IN_SNAPSHOT, story);
         // Few snapshots race with a write.
         for _ in 0..5 {
@@ -124,7 +124,11 @@ pub(super) fn frozen_after_restart(test: Graded) {
 /// The server must also stay safe if one of its threads is preempted at any point.
 pub(super) fn snapshot_arrives(test: Graded) {
     test.with_group_script(LIMIT, |script| {
-        check_snapshot(script, GroupScript::next_server, "S0 fell behind and received a snapshot");
+        check_snapshot(
+            script,
+            (GroupScript::next_server, rule::SNAPSHOT_BECOMES_STATE),
+            "S0 fell behind and received a snapshot",
+        );
         harness::shard::enumerate_races(script);
     });
 }
@@ -133,7 +137,7 @@ pub(super) fn snapshot_arrives(test: Graded) {
 /// `recover`.
 fn check_snapshot<'a>(
     script: &'a mut ServiceScript,
-    recover: fn(&mut GroupScript<'a>),
+    (recover, first_rule): (fn(&mut GroupScript<'a>), rule::Rule),
     story: &str,
 ) -> GroupScript<'a> {
     let mut group = GroupScript::for_snapshots(script, &[1, 2, 3]);
@@ -146,7 +150,7 @@ fn check_snapshot<'a>(
     group.give_away(3, 2);
     group.make_snapshot();
     recover(&mut group);
-    group.check_value(2, "b", rule::SHARDS_IN_SNAPSHOT, story);
+    group.check_value(2, "b", first_rule, story);
     group.check_not_here(1, rule::SHARDS_IN_SNAPSHOT, &format!("{story} taken while shard 1 was frozen"));
     group.check_not_here(3, rule::SHARDS_IN_SNAPSHOT, &format!("{story} taken after shard 3 had moved away"));
     group.execute(&write);

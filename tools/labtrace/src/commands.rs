@@ -2,12 +2,13 @@
 //!
 //! Only the student's service can decode its commands, so there are two indirect proofs. The usual encodings store a
 //! string verbatim, so a written value that no other operation has used identifies its command. And a command that is
-//! new in a save, made while handling a client's request, is that request's.
+//! new in a save, made while handling a client's request, is that request's. If Raft saves on a thread of its own,
+//! the command belongs to the only pending request whose key and value it contains.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::event::{Bytes, Call, Direction, EntryId, EventKind, Message, Payload};
+use crate::event::{Bytes, Call, Direction, EntryId, EventKind, Message, Payload, Saved};
 use crate::outline::Outline;
 use crate::trace::Trace;
 
@@ -35,13 +36,27 @@ impl Trace {
     }
 }
 
-/// The client request behind each entry, by the first node of the entry's group.
-type Requests = BTreeMap<(usize, EntryId), Arc<str>>;
+/// The client requests behind a run's commands. Each is identified by the event of its arrival.
+#[derive(Default)]
+pub(crate) struct Proposals {
+    pub(crate) by_command: BTreeMap<Bytes, usize>,
+    /// By the first node of the entry's group.
+    by_entry: BTreeMap<(usize, EntryId), Option<usize>>,
+    seen: BTreeSet<(usize, EntryId, Bytes)>,
+    /// The entry that each arrival has led to.
+    pub(crate) entries: BTreeMap<usize, EntryId>,
+}
 
 impl Trace {
     /// Shows each command whose client request is certain as that request, instead of as bytes.
     pub(crate) fn name_commands(&mut self) {
-        let (by_command, by_entry) = self.requests_behind_commands();
+        let Proposals { by_command, by_entry, .. } = self.proposals();
+        let text = |arrival: usize| self.events[self.send_event(arrival)].text.clone();
+        let by_command =
+            BTreeMap::from_iter(by_command.into_iter().map(|(command, arrival)| (command, text(arrival))));
+        let by_entry = BTreeMap::from_iter(
+            by_entry.into_iter().filter_map(|(entry, arrival)| Some((entry, text(arrival?)))),
+        );
         if by_command.is_empty() {
             return;
         }
@@ -83,29 +98,73 @@ impl Trace {
         }
     }
 
-    fn requests_behind_commands(&self) -> (BTreeMap<Bytes, Arc<str>>, Requests) {
-        let (mut by_command, mut by_entry, mut seen) =
-            (BTreeMap::<Bytes, Arc<str>>::new(), Requests::new(), BTreeSet::new());
+    pub(crate) fn proposals(&self) -> Proposals {
+        // The arrivals that have neither an entry nor a reply yet.
+        let (mut found, mut pending) = (Proposals::default(), Vec::new());
         for (index, event) in self.events.iter().enumerate().filter(|_| self.names.len() > self.servers + 1) {
-            let EventKind::Saved(saved) = &event.deed else { continue };
-            let new = Vec::from_iter(
-                saved.log.iter().map(|(_, command)| command).filter(|command| seen.insert(*command)),
-            );
-            let sending =
-                self.index_of(self.origin(index).cause).map(|cause| &self.events[self.send_event(cause)]);
-            let request = sending.filter(|sending| {
-                self.is_client(sending.node)
-                    && sending.message().is_some_and(|message| message.way == Direction::Request)
-            });
-            if let (&[command], Some(request)) = (&new[..], request) {
-                by_command.insert(command.clone(), (*request.text).into());
-            }
-            for (index, (term, command)) in (saved.covered.index + saved.kept + 1..).zip(&saved.log) {
-                let key = (self.first_peer(event.node), EntryId { index, term: *term });
-                by_entry.extend(by_command.get(command).map(|request| (key, request.clone())));
+            match &event.deed {
+                EventKind::Received { sent }
+                    if self.is_client(self.events[*sent].node) && self.is_server(event.node) =>
+                {
+                    pending.push(index)
+                }
+                EventKind::Sent(Message { way: Direction::Reply { to: Some(arrival) }, .. }) => {
+                    pending.retain(|other| other != arrival)
+                }
+                EventKind::Crashed => pending.retain(|&arrival| self.events[arrival].node != event.node),
+                EventKind::Saved(saved) => self.attribute_entries(index, saved, &mut pending, &mut found),
+                _ => {}
             }
         }
-        (by_command, by_entry)
+        found
+    }
+
+    /// Finds the requests behind the entries that first appear in the save at index `save`.
+    fn attribute_entries(&self, save: usize, saved: &Saved, pending: &mut Vec<usize>, found: &mut Proposals) {
+        let group = self.first_peer(self.events[save].node);
+        let entries = (saved.covered.index + saved.kept + 1..).zip(&saved.log);
+        let entries = entries.map(|(index, (term, command))| (EntryId { index, term: *term }, command));
+        let new = Vec::from_iter(
+            entries.filter(|(id, command)| found.seen.insert((group, *id, (*command).clone()))),
+        );
+        let cause =
+            self.index_of(self.origin(save).cause).filter(|cause| new.len() == 1 && pending.contains(cause));
+        for (id, command) in new {
+            let known = found.by_command.get(command).copied();
+            let local = pending
+                .iter()
+                .copied()
+                .filter(|&arrival| self.first_peer(self.events[arrival].node) == group);
+            let candidates = local.filter(|&arrival| {
+                known.is_none_or(|known| self.request_id(known) == self.request_id(arrival))
+            });
+            let arrival = cause.or_else(|| self.only_request_in(command, candidates));
+            if let Some(arrival) = arrival {
+                pending.retain(|&other| other != arrival);
+                found.entries.insert(arrival, id);
+                found.by_command.entry(command.clone()).or_insert(arrival);
+            }
+            // An ID is ambiguous if it recurs after a script has wiped the disk.
+            found
+                .by_entry
+                .entry((group, id))
+                .and_modify(|request| *request = None)
+                .or_insert(arrival.or(known));
+        }
+    }
+
+    /// The first of `arrivals` whose key and value are in `command`, unless those of another request are too.
+    fn only_request_in(&self, command: &[u8], arrivals: impl Iterator<Item = usize>) -> Option<usize> {
+        let mut matching =
+            arrivals.filter_map(|arrival| Some((arrival, self.request_id(arrival)?))).filter(|&(_, id)| {
+                let request = self.request(id);
+                [request.key.as_deref(), request.action.written()]
+                    .into_iter()
+                    .flatten()
+                    .all(|part| contains(command, part.as_bytes()))
+            });
+        let (first, id) = matching.next()?;
+        matching.all(|(_, other)| other == id).then_some(first)
     }
 }
 

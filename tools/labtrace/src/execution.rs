@@ -139,6 +139,8 @@ pub struct Statement {
     pub end_line: usize,
     /// The statements that it contains.
     pub nested: Range<usize>,
+    /// True once it has run in a closure.
+    pub is_in_closure: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

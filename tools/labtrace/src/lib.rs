@@ -13,7 +13,7 @@
 //! file/                            the trace file
 //! analysis/                        what a report shows about a failure
 //! report/                          a report as data, and its layout
-//! commands                         which operation a log command contains
+//! commands  requests               which request a log command contains, and what that request means
 //! row                              one event, as text
 //! memory  watching                 Raft's state among the watched variables, and how they are recorded
 //! causes  server_state  describe   each event's cause, its effect on the servers, and its description
@@ -43,6 +43,8 @@ mod memory;
 mod outline;
 #[doc(hidden)]
 pub mod report;
+#[doc(hidden)]
+pub mod requests;
 mod row;
 mod server_state;
 mod setup;

@@ -87,6 +87,11 @@ impl Field {
         self.owner.starts_with(RAFT)
     }
 
+    /// The shard that the field belongs to, as in `shards[3].status` or `data[3]`.
+    pub(crate) fn shard(&self) -> Option<usize> {
+        self.name.split_once('[')?.1.split_once(']')?.0.parse().ok().filter(|_| !self.is_rafts())
+    }
+
     /// What the field is probably about. `is_primary` is true if it is known not to be a copy.
     pub(crate) fn subject(&self, is_primary: bool) -> Subject {
         match Subject::suggested_by(self.short_name()).or_else(|| Subject::suggested_by(&self.name)) {

@@ -1,6 +1,6 @@
 //! The steps of traced code, with their values and call stacks. Only a diagnostic rerun records them.
 //!
-//! A long run has too many, so [`crate::analysis::activations_to_record`] chooses some from the first recording.
+//! A long run has too many, so [`crate::analysis::select`] chooses some from the first recording.
 
 use std::sync::Arc;
 use std::time::Duration;

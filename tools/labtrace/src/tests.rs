@@ -91,6 +91,7 @@ fn question(ms: u64) -> Question<'static> {
         input: None,
         is_panic: false,
         line: None,
+        watched_text: |text| format!("{text:?}"),
     }
 }
 

@@ -10,6 +10,7 @@ use crate::event::{Direction, Event, EventKind, Index, Message, Payload, Saved, 
 use crate::execution::{Execution, Involvement, SpuriousWakeUp};
 use crate::groups::{Group, PLAIN, renamed};
 use crate::outline::Outline;
+use crate::requests::Requests;
 use crate::server_state::ServerStates;
 use crate::setup::Setup;
 use crate::shards::ShardEvent;
@@ -55,6 +56,7 @@ pub struct Trace {
     pub(crate) updates: Vec<Update>,
     pub(crate) watching: Watching,
     pub(crate) execution: Execution,
+    pub(crate) requests: Requests,
     pub(crate) involved: Involvement,
     pub(crate) spurious_wake_up: Option<SpuriousWakeUp>,
     /// What the recording lacks, and why.

@@ -19,7 +19,7 @@ use crate::fact::Fact;
 use crate::fault_selection::FaultSelection;
 use crate::nodes::Nodes;
 use crate::probes::Probes;
-use crate::recorder::{Decoder, OpenTrace, Recorder};
+use crate::recorder::{Decoder, OpenTrace, Recorder, ServiceDecoder, SharedServiceDecoder};
 use crate::rule::Rule;
 use crate::task::Task;
 use crate::variables::Inspection;
@@ -45,6 +45,7 @@ pub(crate) struct Outputs {
     pub(crate) waiting: Arc<Mutex<Vec<(NodeId, WaitingThread)>>>,
     /// See [`Context::note_obstacle`].
     pub(crate) obstacle: Arc<Mutex<Option<String>>>,
+    pub(crate) service_decoder: SharedServiceDecoder,
     /// What a diagnostic rerun adds to its trace.
     pub(crate) inspection: Arc<Inspection>,
 }
@@ -64,6 +65,7 @@ impl Outputs {
             failed: Arc::default(),
             waiting: Arc::default(),
             obstacle: Arc::default(),
+            service_decoder: Arc::default(),
             inspection: Arc::default(),
         }
     }
@@ -148,7 +150,7 @@ impl Context {
             let recorder = Recorder::new(
                 self.world.clone(),
                 self.trace().clone(),
-                self.decoder,
+                (self.decoder, self.outputs.service_decoder.clone()),
                 self.outputs.execution.clone(),
                 Inspection::clone(&self.outputs.inspection),
                 observer,
@@ -157,6 +159,12 @@ impl Context {
         } else {
             self.world.observe(observer);
         }
+    }
+
+    /// Records what the messages between clients and servers mean, from now on.
+    #[doc(hidden)]
+    pub fn decode_requests(&self, decoder: ServiceDecoder) {
+        *self.outputs.service_decoder.lock() = Some(decoder);
     }
 
     /// Fails the run if `condition` is false. `expected` describes the correct behaviour, and `seen` the observed

@@ -1,5 +1,6 @@
 //! Records a run: translates simulator events into trace events, from which reports and diagrams are built.
 
+use std::any::Any;
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::fmt::Write as _;
@@ -7,6 +8,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use labrpc::{Acted, Body, Event, Leg, Message, NodeId, Observer, What, World};
+use labtrace::requests::ServiceMessage;
 use labtrace::{Direction, EventKind, Message as TracedMessage, Outline, Payload, Saved, Stall, Writer};
 use parking_lot::Mutex;
 
@@ -37,6 +39,12 @@ impl Decoder {
         Decoder { request: |_| None, reply: |_| None, saved: |_, _| None, fact: |_| None };
 }
 
+/// Decodes a client's request, or the reply to it.
+pub(crate) type ServiceDecoder = fn(&dyn Any) -> Option<ServiceMessage>;
+
+/// A lab sets it after the recording has begun.
+pub(crate) type SharedServiceDecoder = Arc<Mutex<Option<ServiceDecoder>>>;
+
 /// The parts of a server-to-server reply that a trace retains.
 #[derive(Clone, Copy, Debug)]
 pub struct ReplyOutline {
@@ -53,6 +61,7 @@ pub(crate) struct Recorder {
     world: World,
     trace: OpenTrace,
     decoder: &'static Decoder,
+    service_decoder: SharedServiceDecoder,
     variables: Rc<VariableRecorder>,
     next: Rc<dyn Observer>,
     /// The text of the current event. The buffer is reused.
@@ -63,14 +72,14 @@ impl Recorder {
     pub(crate) fn new(
         world: World,
         trace: OpenTrace,
-        decoder: &'static Decoder,
+        (decoder, service_decoder): (&'static Decoder, SharedServiceDecoder),
         execution: Arc<Mutex<ExecutionRecorder>>,
         inspection: Inspection,
         next: Rc<dyn Observer>,
     ) -> Recorder {
         let variables = Rc::new(VariableRecorder::new(world.clone(), trace.clone(), execution, inspection));
         world.set_watcher(variables.clone());
-        Recorder { world, trace, decoder, variables, next, text: RefCell::default() }
+        Recorder { world, trace, decoder, service_decoder, variables, next, text: RefCell::default() }
     }
 }
 
@@ -85,6 +94,12 @@ impl Observer for Recorder {
             let mut trace = self.trace.lock();
             let before = trace.added();
             enter(&mut trace, self.decoder, event, &mut text);
+            if let (What::Sent(Message { body: Some(body), .. }), Some(decode)) =
+                (event.what, *self.service_decoder.lock())
+                && let Some(decoded) = decode((*body).as_any())
+            {
+                trace.decoded(decoded);
+            }
             if trace.added() > before {
                 self.variables.event(&mut trace, event.what);
             }

@@ -4,6 +4,8 @@
 //! depends only on the ones listed before it.
 
 // Shared by every lab that runs a service on Raft.
+#[doc(hidden)]
+pub mod decoder;
 mod generators;
 mod history;
 mod keys;

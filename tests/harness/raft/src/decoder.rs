@@ -6,7 +6,8 @@ use harness_core::{Decoder, ReplyOutline};
 use labraft::{
     AppendEntriesReply, ApplyMsg, Bytes, ChangeError, Command, Configuration, Index, PersistentState, Term,
 };
-use labrpc::Body;
+use labrpc::channel::Receiver;
+use labrpc::{Body, NodeId, World};
 use labtrace::{Entries, EntryId, EventKind, Outline, Saved};
 
 use crate::entry_id::{last_log_entry, previous_entry};
@@ -46,6 +47,12 @@ impl Debug for RaftFact {
             RaftFact::Applied(message) => write!(f, "applies {message:?}"),
         }
     }
+}
+
+/// Adds the messages that a service takes from `applied` to the trace, without a thread in between.
+#[doc(hidden)]
+pub fn record_deliveries(world: &World, node: NodeId, applied: &Receiver<ApplyMsg>) {
+    world.note_receipts(node, applied, |message| RaftFact::Applied(message.clone()));
 }
 
 fn fact(body: &dyn Body) -> Option<EventKind> {

@@ -42,7 +42,9 @@ impl RaftProgress {
         let (index, since) = self.committed.get();
         let (span, appended) =
             (monitor.context().world().now() - since, monitor.replication(|seen| seen.highest()));
-        let has_tried = monitor.last_committed().is_some() && appended.index > index;
+        // An entry of an earlier term rightly waits for a new command.
+        let is_current = appended.term == monitor.elections(|elections| elections.last_led);
+        let has_tried = monitor.last_committed().is_some() && appended.index > index && is_current;
         (has_tried && span > LEADER_AT_LAST).then(|| {
             format!(
                 "a leader has appended entry {appended}, but nothing has been committed for {} s",

@@ -15,6 +15,8 @@ mod sequence_numbers;
 mod timeline;
 
 // Fake servers, scripted peers and generated inputs.
+#[doc(hidden)]
+pub mod decoder;
 mod fake_servers;
 mod keys;
 mod races;
@@ -180,6 +182,7 @@ impl ShardCluster {
         let monitors: Vec<Rc<Monitor>> = setup.nodes().filter(|_| !setup.is_played).map(monitor).collect();
         let step_stalls = Rc::new(StepStalls::new(&world));
         let lines_in_flight = Rc::new(LinesInFlight::default());
+        context.decode_requests(decoder::decode);
         context.observe(Rc::new(Dispatcher {
             monitors: monitors.clone(),
             groups: setup.groups.into(),

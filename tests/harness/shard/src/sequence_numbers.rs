@@ -31,7 +31,7 @@ impl SequenceNumbers {
     ) -> Result<(), Violation> {
         let Action::Write(Write::Put(value) | Write::Append(value)) = &args.action else { return Ok(()) };
         let broken = |rule, expected: &str, other: NodeId, earlier: &ExecuteArgs| {
-            let seen = format!("{} sent {earlier:?},\nand then {} sent {args:?}", name(other), name(by));
+            let seen = format!("{} sent {earlier:?}, and then {} sent {args:?}", name(other), name(by));
             Err(Violation::new(rule, expected, seen))
         };
         let id = (args.client, args.number, shard_of(&args.key));
@@ -46,7 +46,10 @@ impl SequenceNumbers {
         match self.latest.insert(by, args.clone()) {
             // Written values are unique within a run, except for the empty one.
             Some(last) if last.action == args.action && !value.is_empty() => {
-                let expected = "the same sequence number in every retry, to any group";
+                let expected = match last.client == args.client {
+                    true => "the same sequence number in every retry, to any group",
+                    false => "the same client ID in every retry, to any group",
+                };
                 broken(rule::REPEATED_WITH_ITS_NUMBER, expected, by, &last)
             }
             Some(last) if last.client == args.client && last.number >= args.number => {

@@ -163,8 +163,8 @@ impl CallLog {
         }
         text += &match reads {
             0 if has_asked => format!("\n{name} asked for the configuration log, but got no reply."),
-            0 => format!("\n{name} did not read the configuration log during this call."),
-            _ => format!("\n{name} read the configuration log {} during this call.", times(reads)),
+            0 => format!("\n{name} did not read the configuration log while the test waited."),
+            _ => format!("\n{name} read the configuration log {} while the test waited.", times(reads)),
         };
         let migrations = self.migrations();
         if let Some(config) = migrations.newest() {

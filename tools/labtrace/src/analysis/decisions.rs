@@ -53,7 +53,7 @@ impl<'a> Decisions<'a> {
     }
 
     /// The steps that called the function of this one, and so on.
-    fn calls(&self, step: usize) -> impl Iterator<Item = usize> {
+    pub(super) fn calls(&self, step: usize) -> impl Iterator<Item = usize> {
         iter::successors(Some(step), |&step| {
             let (caller, _) = self.steps[step].frame.caller.as_ref()?;
             self.steps[..step].iter().rposition(|other| Arc::ptr_eq(&other.frame, caller))

@@ -1,14 +1,15 @@
 //! Builds the excerpt for a piece of evidence: one call's values and changes, by line. It has no source text yet.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::decisions::is_within;
 use super::evidence::Evidence;
-use super::positions::{Position, includes, step_of_update, steps_of};
+use super::positions::{Position, history, step, step_of_update, steps_of};
 use super::stack::call;
-use crate::execution::{Statement, function_at, split};
+use crate::execution::{Statement, WaitKind, function_at, split};
 use crate::meaning::Subject;
 use crate::memory::Memories;
 use crate::report::{Annotation, Excerpt, Row, Section, SectionKind};
@@ -25,7 +26,8 @@ const CHANGES_MAX: usize = 2;
 /// The width to which a changed value is abridged.
 const VALUE_WIDTH: usize = 28;
 
-pub(super) fn section(trace: &Trace, evidence: &Evidence) -> Option<Section> {
+/// The section for a failure at time `end`.
+pub(super) fn section(trace: &Trace, evidence: &Evidence, end: Duration) -> Option<Section> {
     let (execution, (file, line)) = (&trace.execution, split(&evidence.location)?);
     let function = function_at(&execution.functions, &evidence.location);
     let mut excerpt = Excerpt {
@@ -33,7 +35,11 @@ pub(super) fn section(trace: &Trace, evidence: &Evidence) -> Option<Section> {
         hash: execution.files.iter().find(|known| known.path == file).and_then(|known| known.hash),
         statement: line..=line,
         context: match function {
-            Some(function) => (function.lines.start() + 1).min(line)..=*function.lines.end(),
+            Some(function) => {
+                let lines = execution.statements.iter().filter_map(|statement| split(&statement.line));
+                let body = lines.filter(|(path, first)| *path == file && function.lines.contains(first));
+                body.map(|(_, first)| first).fold(line, usize::min)..=*function.lines.end()
+            }
             None => line.saturating_sub(CONTEXT).max(1)..=line + CONTEXT,
         },
         call: function.map(|function| function.name.clone()),
@@ -47,8 +53,10 @@ pub(super) fn section(trace: &Trace, evidence: &Evidence) -> Option<Section> {
         Some(&execution.functions[steps_of(trace, at.activation)[at.step].frame.function]) == function
     };
     if let Some(position) = evidence.position.filter(is_here) {
-        add_steps(trace, position, &mut excerpt);
+        add_steps(trace, position, end, &mut excerpt);
+        excerpt.call = Some(call(trace, &step(trace, position).frame, &evidence.title));
     }
+    excerpt.changes.extend(evidence.remark.clone().map(|remark| (*excerpt.statement.end(), remark)));
     Some(Section::new(SectionKind::Code, &evidence.title, vec![Row::Excerpt(excerpt.into())]))
 }
 
@@ -57,38 +65,96 @@ fn lines_of(trace: &Trace, statement: usize) -> RangeInclusive<usize> {
     split(&statement.line).map_or(0, |(_, line)| line)..=statement.end_line
 }
 
-fn add_steps(trace: &Trace, position: Position, excerpt: &mut Excerpt) {
-    let (execution, steps) = (&trace.execution, steps_of(trace, position.activation));
-    let anchor = &steps[position.step];
-    let (pass, end) = last_pass(trace, steps, position.step);
+fn add_steps(trace: &Trace, position: Position, end: Duration, excerpt: &mut Excerpt) {
+    let execution = &trace.execution;
+    let has_run = |(at, _): &(Position, &Step)| {
+        at.activation <= position.activation
+            || execution.activation(Some(at.activation)).is_some_and(|one| one.at <= end)
+    };
+    let (positions, steps): (Vec<_>, Vec<_>) = history(trace, position).into_iter().filter(has_run).unzip();
+    let index = positions.partition_point(|other| *other < position);
+    let (anchor, (pass, end)) = (steps[index], last_pass(trace, &steps, index));
     let lines = lines_of(trace, anchor.statement);
     if lines.start() == excerpt.statement.start() {
         excerpt.statement = lines;
     }
-    excerpt.call = Some(call(trace, &anchor.frame));
-    let annotation =
-        |(site, text): &Value| Annotation { site: execution.sites[*site].clone(), text: text.to_string() };
-    excerpt.values = pass.iter().flat_map(|&step| &steps[step].values).map(annotation).collect();
-    let ran = ran(trace, position);
-    if let Some(last) = last_known(trace, position, &ran) {
+
+    let own = Vec::from_iter(pass.iter().flat_map(|&step| with_closures(&steps[step..end])));
+    let mut values = BTreeMap::new();
+    values.extend(own.iter().flat_map(|step| step.values.iter().cloned()));
+    excerpt.values = values
+        .into_iter()
+        .map(|(site, text)| Annotation { site: execution.sites[site].clone(), text: text.to_string() })
+        .collect();
+    let ran = BTreeSet::from_iter(own.iter().map(|step| step.statement));
+    let has_panicked = execution.panic.is_some_and(|panic| panic.activation == position.activation);
+    let is_over = steps[index..end].iter().any(|step| !is_within(step, &anchor.frame))
+        || (end == steps.len() && is_finished(trace, positions[end - 1]));
+    let has_returned = !anchor.frame.is_closure && !has_panicked && is_over;
+    if let Some(last) = last_known(trace, &own, has_returned) {
         excerpt.skipped = skipped(trace, &ran, last);
         let ends = ran.iter().chain([&last]).map(|&known| *lines_of(trace, known).end());
-        excerpt.context = *excerpt.context.start()..=ends.fold(*excerpt.statement.end(), usize::max);
+        if !has_returned {
+            excerpt.context = *excerpt.context.start()..=ends.fold(*excerpt.statement.end(), usize::max);
+        }
     }
+    add_changes(trace, (&positions[..end], &steps), &pass, excerpt);
+}
 
-    let memories = Memories::new(trace);
+/// True if a thread exited after the step at `last`, or went back to the head of its loop to wait for more work.
+fn is_finished(trace: &Trace, last: Position) -> bool {
+    let (execution, statement) = (&trace.execution, step(trace, last).statement);
+    let Some(activation) = execution.activation(Some(last.activation)) else { return false };
+    let next = execution.waits.iter().find(|wait| {
+        wait.thread == activation.thread
+            && wait.since >= activation.at
+            && wait.until != Some(activation.at)
+            && !matches!(wait.kind, WaitKind::Start | WaitKind::Lock | WaitKind::Disk | WaitKind::Stall)
+    });
+    next.map_or(execution.threads[activation.thread].has_exited, |wait| {
+        execution
+            .statements
+            .iter()
+            .any(|head| Some(&head.line) == wait.line.as_ref() && head.nested.contains(&statement))
+    })
+}
+
+/// The first of `steps`, and the steps of the closures in its statement, unless one ran repeatedly.
+fn with_closures<'a>(steps: &[&'a Step]) -> Vec<&'a Step> {
+    let frame = &steps[0].frame;
+    let below =
+        steps[1..].iter().take_while(|step| !Arc::ptr_eq(&step.frame, frame) && is_within(step, frame));
+    let mut own = Vec::from_iter(
+        below.filter(|step| step.frame.is_closure && step.frame.function == frame.function).copied(),
+    );
+    if own.iter().any(|step| !Arc::ptr_eq(&step.frame, &own[0].frame)) {
+        own.clear();
+    }
+    own.insert(0, steps[0]);
+    own
+}
+
+/// Adds the changes that the steps in `pass` have made.
+fn add_changes(
+    trace: &Trace,
+    (positions, steps): (&[Position], &[&Step]),
+    pass: &[usize],
+    excerpt: &mut Excerpt,
+) {
+    let (memories, frame) = (Memories::new(trace), &steps[pass[0]].frame);
+    let activations = BTreeSet::from_iter(positions[pass[0]..].iter().map(|at| Some(at.activation)));
     let mut changes: BTreeMap<usize, Vec<String>> = BTreeMap::new();
-    for update in trace.updates.iter().filter(|update| update.activation == Some(position.activation)) {
+    for update in
+        trace.updates.iter().filter(|update| activations.contains(&update.activation) && !update.is_initial)
+    {
+        let write = step_of_update(trace, update).and_then(|write| positions.binary_search(&write).ok());
+        let Some(write) = write.filter(|&write| is_within(steps[write], frame)) else { continue };
         // A change that a callee has made belongs to the call.
-        let Some(write) = step_of_update(trace, update).filter(|write| write.step < end) else { continue };
-        let own = steps[..=write.step].iter().rposition(|step| Arc::ptr_eq(&step.frame, &anchor.frame));
-        let is_below = |own: &usize| {
-            *own == write.step
-                || steps[write.step].frame.callers().any(|(frame, _)| Arc::ptr_eq(frame, &anchor.frame))
-        };
-        if let Some(own) = own.filter(is_below).filter(|own| pass.contains(own)) {
+        let own = steps[..=write].iter().rposition(|step| Arc::ptr_eq(&step.frame, frame));
+        let is_same_layer = update.writes[0].field.is_rafts() == trace.execution.is_rafts(&excerpt.file);
+        if let Some(own) = own.filter(|own| pass.contains(own) && is_same_layer) {
             let (line, doubt) =
-                (*lines_of(trace, steps[own].statement).end(), other_lines(trace, update, &steps[own]));
+                (*lines_of(trace, steps[own].statement).end(), other_lines(trace, update, steps[own]));
             let is_news = |writes: &&[Write]| {
                 writes[0].field.subject(memories.interprets(&writes[0].field)) != Subject::Bookkeeping
             };
@@ -121,7 +187,7 @@ fn other_lines(trace: &Trace, update: &Update, step: &Step) -> String {
 }
 
 /// The steps of the anchor's call, without those of other iterations of a loop, and the index at which they end.
-fn last_pass(trace: &Trace, steps: &[Step], anchor: usize) -> (Vec<usize>, usize) {
+fn last_pass(trace: &Trace, steps: &[&Step], anchor: usize) -> (Vec<usize>, usize) {
     let mut pass: Vec<usize> = Vec::new();
     for (index, step) in
         steps.iter().enumerate().filter(|(_, step)| Arc::ptr_eq(&step.frame, &steps[anchor].frame))
@@ -148,39 +214,13 @@ fn last_pass(trace: &Trace, steps: &[Step], anchor: usize) -> (Vec<usize>, usize
     (pass, steps.len())
 }
 
-/// The statements that the anchor's call and its closures ran in this activation, including the one in which it began.
-fn ran(trace: &Trace, anchor: Position) -> BTreeSet<usize> {
-    let (execution, steps) = (&trace.execution, steps_of(trace, anchor.activation));
-    let frame = &steps[anchor.step].frame;
-    let is_own = |step: &&Step| step.frame.function == frame.function && is_within(step, frame);
-    let mut ran = BTreeSet::from_iter(steps.iter().filter(is_own).map(|step| step.statement));
-    let calling = steps[0].frame.callers().filter(|(caller, _)| Arc::ptr_eq(caller, frame));
-    ran.extend(calling.map(|&(_, statement)| statement));
-    let wait = execution.activation(Some(anchor.activation)).and_then(|one| {
-        execution.waits.iter().rfind(|wait| wait.thread == one.thread && wait.until == Some(one.at))
-    });
-    if let (Some(line), Some(&first), Some(&last)) =
-        (wait.and_then(|wait| wait.line.as_ref()), ran.first(), ran.last())
-    {
-        let end = last.max(execution.statements[last].nested.end.saturating_sub(1));
-        ran.extend((first..=end).filter(|&statement| includes(trace, statement, line)));
-    }
-    ran
-}
-
-/// The last statement of the anchor's function of which it is known whether it ran. Statements are numbered in source
-/// order. Until a call returns, those after the last one that ran may still run.
-fn last_known(trace: &Trace, anchor: Position, ran: &BTreeSet<usize>) -> Option<usize> {
-    let (execution, steps) = (&trace.execution, steps_of(trace, anchor.activation));
-    let (frame, last) = (&steps[anchor.step].frame, *ran.last()?);
-    let has_panicked = execution.panic.is_some_and(|panic| panic.activation == anchor.activation);
-    let has_returned =
-        !frame.is_closure && !has_panicked && steps[anchor.step..].iter().any(|step| !is_within(step, frame));
+/// The last statement of a function of which it is known whether it ran among these `steps`. Statements are numbered
+/// in source order. Until a call returns, those after the last one that ran may still run.
+fn last_known(trace: &Trace, steps: &[&Step], has_returned: bool) -> Option<usize> {
+    let (execution, step) = (&trace.execution, steps.iter().max_by_key(|step| step.statement)?);
+    let (frame, last) = (&step.frame, step.statement);
     let is_condition = |(site, _): &Value| execution.sites[*site].kind == SiteKind::Condition;
-    let is_decided = steps
-        .iter()
-        .rfind(|step| step.statement == last)
-        .is_some_and(|step| step.values.iter().any(is_condition));
+    let is_decided = step.values.iter().any(is_condition);
     let is_known = |&statement: &usize| match has_returned {
         true => {
             function_at(&execution.functions, &execution.statements[statement].line)
@@ -196,7 +236,20 @@ fn skipped(trace: &Trace, ran: &BTreeSet<usize>, last: usize) -> Vec<RangeInclus
     let shares_line = |lines: &RangeInclusive<usize>| {
         ran.iter().any(|&other| lines_of(trace, other).contains(lines.start()))
     };
-    let passed_over =
-        (ran.first().copied().unwrap_or(last)..=last).filter(|statement| !ran.contains(statement));
-    passed_over.map(|statement| lines_of(trace, statement)).filter(|lines| !shares_line(lines)).collect()
+    // A closure may run later, or on another thread.
+    let statements = &trace.execution.statements;
+    let closures = ran.iter().map(|&statement| &statements[statement].nested).filter(|nested| {
+        !Range::is_empty(nested) && statements[nested.start].is_in_closure && !ran.contains(&nested.start)
+    });
+    let is_skipped = |statement: &usize| {
+        !ran.contains(statement) && !closures.clone().any(|nested| nested.contains(statement))
+    };
+    let passed_over = (ran.first().copied().unwrap_or(last)..=last).filter(is_skipped);
+    let with_nested = |statement: usize| {
+        let nested = trace.execution.statements[statement].nested.clone();
+        let last =
+            nested.clone().next_back().filter(|_| ran.range(nested).next().is_none()).unwrap_or(statement);
+        *lines_of(trace, statement).start()..=*lines_of(trace, last).end()
+    };
+    passed_over.map(with_nested).filter(|lines| !shares_line(lines)).collect()
 }

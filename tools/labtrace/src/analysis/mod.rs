@@ -10,6 +10,7 @@ mod events;
 mod evidence;
 mod excerpt;
 mod focus;
+mod gaps;
 mod group_table;
 mod inputs;
 mod latency;
@@ -23,6 +24,7 @@ mod replication;
 mod rows;
 mod selection;
 mod server_table;
+mod service;
 mod setup;
 mod shard_table;
 mod stack;
@@ -40,9 +42,9 @@ pub use self::positions::Position;
 pub(crate) use self::positions::{step_of_event, step_of_update};
 pub use self::question::{FailurePoint, Input, Question, Symptom, Timeline};
 use self::ranking::Ranking;
-pub use self::selection::activations_to_record;
+pub use self::selection::{Selection, select};
 pub use self::stack::describe_call;
-use crate::event::Payload;
+use crate::event::{Direction, Payload};
 use crate::groups::{Group, PLAIN};
 use crate::meaning::Subject;
 use crate::report::{Row, Section, SectionKind};
@@ -73,7 +75,7 @@ pub struct Analysis {
 /// Runs every analysis that applies to a failure.
 pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     let Question { group, moment, timeline, .. } = question;
-    let (mut ranked, chain) = ranked_events(trace, group, moment);
+    let (mut ranked, mut chain) = ranked_events(trace, group, moment);
     let stuck = replication::stuck_follower(trace, question);
     // The round stands for all of its repetitions.
     ranked.retain(|event| !stuck.as_ref().is_some_and(|stuck| stuck.includes(trace, event.index)));
@@ -91,11 +93,20 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
             .or_else(|| Some(threads::waiting_threads(trace, question, &nodes))),
         Symptom::Misorder => threads::delivering_threads(trace, question, nodes[0]),
     };
-    let event_section = match timeline {
-        Some(Timeline { title, lines, .. }) => {
+    let mut service = service::explain(trace, question, nodes[0]);
+    let (life, copy) =
+        service.as_mut().map_or((None, None), |service| (service.life.take(), service.copy.take()));
+    // A request's life says all that matters about a wrong result.
+    let has_tables = life.is_none() || question.symptom == Symptom::Timeout;
+    let event_section = match (life, timeline) {
+        (Some(life), _) => {
+            (events, chain) = (events::described(&life.rows), Vec::new());
+            life
+        }
+        (None, Some(Timeline { title, lines, .. })) => {
             Section::new(SectionKind::Events, title, timeline::annotate(trace, &indices(&events), lines))
         }
-        None => {
+        (None, None) => {
             let ranking = Ranking::new(trace, question, nodes[0], &chain);
             let count = source_lines_left(trace, question, threads.as_ref());
             let rows = events::with_facts(trace, ranked, &ranking, count);
@@ -110,26 +121,33 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     // Raft's state has no bearing on a service's wrong result.
     let is_raft_relevant = !question.is_above_raft() || question.symptom == Symptom::Timeout;
     let tabulated = group.or((!trace.has_groups()).then_some(cluster)).filter(|_| is_raft_relevant);
-    let output = offending_output(trace, question, &events, &chain);
-    let evidence = evidence::evidence(
-        trace,
-        question,
-        &nodes,
-        output,
-        stuck.as_ref().and_then(|stuck| stuck.last_reply),
-    );
+    let last_reply = stuck.as_ref().and_then(|stuck| stuck.last_reply);
+    let longest_wait = threads
+        .as_ref()
+        .filter(|section| section.kind == SectionKind::Time)
+        .and_then(|time| time.rows.first()?.source());
+    let direct = || match longest_wait.and_then(|wait| evidence::delay(trace, question, &wait.location)) {
+        Some(delay) => vec![delay],
+        None => {
+            evidence::direct(trace, question, &nodes, offending_output(trace, question, &chain), last_reply)
+        }
+    };
+    let evidence =
+        evidence::complete(trace, question, service.map_or_else(direct, |service| service.evidence));
     let tables = [
         stuck.map(|stuck| stuck.section),
+        copy,
         stack::stack(trace, question),
         threads,
         wake_ups::lost_wake_up(trace, moment.at),
-        Some(Section::new(SectionKind::Stalled, "by the operating system before the failure", stalls)),
+        Some(Section::new(SectionKind::Stalled, "by the operating system before the failure", stalls))
+            .filter(|_| evidence.iter().all(|one| one.remark.is_none())),
         Some(event_section),
-        question.is_above_raft().then(|| shard_table::shard_table(trace, moment.at)),
-        group_table::group_table(trace, moment.at),
+        (question.is_above_raft() && has_tables).then(|| shard_table::shard_table(trace, moment.at)),
+        group_table::group_table(trace, moment.at).filter(|_| has_tables),
         tabulated.and_then(|group| server_table::servers(trace, group, moment.at)),
     ];
-    let code = evidence.iter().map(|evidence| excerpt::section(trace, evidence));
+    let code = evidence.iter().map(|evidence| excerpt::section(trace, evidence, moment.at));
     let tables = code
         .chain(tables)
         .chain([Some(output::output(trace, moment.at))])
@@ -153,23 +171,24 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
 }
 
 /// The event with which the student's code violated the rule, if that is known.
-fn offending_output(
-    trace: &Trace,
-    question: Question<'_>,
-    events: &[(usize, String)],
-    chain: &[usize],
-) -> Option<usize> {
-    if question.timeline.is_some() {
-        return events
-            .iter()
-            .map(|(index, _)| *index)
-            .rfind(|&index| focus::exchange(trace, index).is_some())
-            .filter(|_| question.is_action);
+fn offending_output(trace: &Trace, question: Question<'_>, chain: &[usize]) -> Option<usize> {
+    if question.timeline.is_some() || (question.is_above_raft() && !trace.requests.list.is_empty()) {
+        return None;
     }
     // A script checks what it has received, whereas a cluster's checks see each event as it occurs.
     let last =
         chain.last().filter(|&&last| question.is_scripted || trace.events[last].at == question.moment.at)?;
-    Some(trace.send_event(*last)).filter(|&output| trace.execution.nodes.contains(&trace.events[output].node))
+    let output = match trace.events[trace.send_event(*last)].message().map(|message| message.way) {
+        // A rule that names no variable is about the request to which a scripted peer has replied.
+        Some(Direction::Reply { to: Some(arrival) })
+            if question.is_scripted && question.subjects.is_empty() && trace.events[arrival].node > 1 =>
+        {
+            arrival
+        }
+        _ => *last,
+    };
+    Some(trace.send_event(output))
+        .filter(|&output| trace.execution.nodes.contains(&trace.events[output].node))
 }
 
 /// The number of source lines that the events may name, besides those of the `threads`.

@@ -1,13 +1,15 @@
 //! Finds the step of traced code behind an event, a write or a source line.
 
+use std::collections::BTreeSet;
+
 use crate::event::{Direction, EventKind};
-use crate::execution::{Activation, split};
+use crate::execution::{Activation, Execution, Wait, WaitKind, split};
 use crate::steps::Step;
 use crate::trace::Trace;
 use crate::variables::Update;
 
 /// A recorded step.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
     /// The activation's ID.
     pub activation: usize,
@@ -17,6 +19,51 @@ pub struct Position {
 
 pub(super) fn steps_of(trace: &Trace, activation: usize) -> &[Step] {
     trace.execution.steps.get(&activation).map_or(&[], |steps| &steps.list)
+}
+
+pub(super) fn step(trace: &Trace, at: Position) -> &Step {
+    &steps_of(trace, at.activation)[at.step]
+}
+
+/// The steps of a thread around `at`, across its waits, as far as they were recorded and belong to the same input.
+pub(super) fn history(trace: &Trace, at: Position) -> Vec<(Position, &Step)> {
+    /// On either side. That is enough for a client to try each server of several groups.
+    const ACTIVATIONS_MAX: usize = 48;
+    let Execution { activations, steps, paths, .. } = &trace.execution;
+    let (before, after) = activations.split_at(activations.partition_point(|one| one.id < at.activation));
+    let is_own = |one: &&Activation| {
+        after.first().is_some_and(|own| own.thread == one.thread)
+            && paths.get(one.path).is_none_or(|path| !path.is_empty())
+    };
+    let is_recorded = |one: &&Activation| steps.contains_key(&one.id);
+    let mut is_continued = after.first().is_some_and(|own| !takes_new_work(trace, own));
+    let is_before = |one: &&Activation| std::mem::replace(&mut is_continued, !takes_new_work(trace, one));
+    let earlier = before
+        .iter()
+        .rev()
+        .filter(is_own)
+        .take_while(is_before)
+        .take_while(is_recorded)
+        .take(ACTIVATIONS_MAX);
+    let later = after
+        .iter()
+        .skip(1)
+        .filter(is_own)
+        .take_while(|one| is_recorded(one) && !takes_new_work(trace, one))
+        .take(ACTIVATIONS_MAX);
+    let ids = BTreeSet::from_iter(earlier.chain(later).map(|one| one.id).chain([at.activation]));
+    let numbered =
+        |activation| (0..).map(move |step| Position { activation, step }).zip(steps_of(trace, activation));
+    ids.into_iter().flat_map(numbered).collect()
+}
+
+/// True if a long-lived thread begins to handle another input, and not the result of its own call.
+fn takes_new_work(trace: &Trace, activation: &Activation) -> bool {
+    let execution = &trace.execution;
+    let origin = activation.cause.and_then(|cause| execution.origins.get(cause));
+    let is_own_call = |wait: &Wait| (wait.kind, wait.thread) == (WaitKind::Reply, activation.thread);
+    execution.threads[activation.thread].spawned_at.is_some()
+        && origin.is_some_and(|origin| !execution.wait(origin.wait).is_some_and(is_own_call))
 }
 
 /// True if a statement includes the line at `location`.
@@ -60,11 +107,19 @@ pub(crate) fn step_of_event(trace: &Trace, index: usize) -> Option<Position> {
 
 /// The step that made an update, if its statement is known.
 pub(crate) fn step_of_update(trace: &Trace, update: &Update) -> Option<Position> {
-    let line = update.statements.last()?;
+    let (first, last) = (update.statements.first()?, update.statements.last()?);
     let serial = trace.sources.get(update.after).map_or(usize::MAX, |next| next.serial);
-    last_step(trace, update.activation?, serial, |step| {
-        trace.execution.statements[step.statement].line == *line
-    })
+    let is_at = |step: &Step, line: &str| *trace.execution.statements[step.statement].line == *line;
+    let find = |line: &str| last_step(trace, update.activation?, serial, |step| is_at(step, line));
+    let latest = find(last)?;
+    // A loop may remove elements in one iteration, and only append in the later ones.
+    let removal = (first != last && update.writes.iter().any(|write| write.new.is_none()))
+        .then(|| find(first))
+        .flatten();
+    let is_earlier_iteration = |at: &Position| {
+        steps_of(trace, at.activation)[..latest.step].iter().skip(at.step).any(|step| is_at(step, last))
+    };
+    removal.filter(is_earlier_iteration).or(Some(latest))
 }
 
 /// The last step at `location` in the last activation that matches and has one there.

@@ -60,6 +60,8 @@ pub struct Question<'a> {
     pub is_panic: bool,
     /// The location in the student's code that the check or the simulator has named. It may have a column.
     pub line: Option<&'a str>,
+    /// How a string appears among the watched variables.
+    pub watched_text: fn(&str) -> String,
 }
 
 /// Something that a server receives.

@@ -1,8 +1,9 @@
 //! Chooses the activations whose steps are worth recording in a rerun.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::{Question, service, suspects};
 use crate::execution::Activation;
 use crate::steps::{STEPS_MAX, TRIGGERS_MAX};
 use crate::trace::Trace;
@@ -13,8 +14,44 @@ const RECENT_PROBES: usize = 50_000;
 /// The number of probes for earlier activations, each of which is the last of its path on its node.
 const EARLIER_PROBES: usize = 20_000;
 
-/// The IDs of the activations whose steps a rerun should record, for a run that fails or ends at time `focus`.
-pub fn activations_to_record(trace: &Trace, focus: Duration) -> BTreeSet<usize> {
+/// The number of probes for the deliveries and replies at which a service's damage may have begun.
+const SUSPECT_PROBES: usize = 20_000;
+
+/// What a rerun should record in full.
+pub struct Selection {
+    /// By ID.
+    pub activations: BTreeSet<usize>,
+    /// The serial number of the event at which a service's damage has probably begun.
+    pub origin: Option<usize>,
+}
+
+/// The selection for a run that fails, or without a `question` ends, at time `focus`.
+pub fn select(trace: &Trace, question: Option<Question<'_>>, focus: Duration) -> Selection {
+    let explanation =
+        question.and_then(|question| service::explain(trace, question, suspects(trace, question, &[])[0]));
+    let events = explanation.map(|explanation| explanation.suspects).unwrap_or_default();
+    let origin = events.first().map(|&event| trace.sources[event].serial);
+    Selection { activations: activations_to_record(trace, focus, handlers_of(trace, &events)), origin }
+}
+
+/// The activations that have handled or produced the first of `events`.
+fn handlers_of(trace: &Trace, events: &[usize]) -> Vec<usize> {
+    let mut by_cause = BTreeMap::<_, Vec<_>>::new();
+    for activation in trace.execution.activations.iter().filter(|_| !events.is_empty()) {
+        by_cause.entry(activation.cause).or_default().push(activation);
+    }
+    let all = events.iter().flat_map(|&event| {
+        let handlers = by_cause.remove(&Some(trace.sources[event].serial)).unwrap_or_default();
+        handlers.into_iter().chain(trace.execution.activation(trace.origin(event).activation))
+    });
+    let affordable = all.scan(SUSPECT_PROBES, |left, one| {
+        *left = left.checked_sub(one.probes.min(2 * STEPS_MAX))?;
+        Some(one.id)
+    });
+    affordable.collect()
+}
+
+fn activations_to_record(trace: &Trace, focus: Duration, suspects: Vec<usize>) -> BTreeSet<usize> {
     let execution = &trace.execution;
     let before = &execution.activations[..execution.activations.partition_point(|one| one.at <= focus)];
     let (mut recent, mut earlier, mut paths) = (RECENT_PROBES, EARLIER_PROBES, BTreeSet::new());
@@ -31,7 +68,8 @@ pub fn activations_to_record(trace: &Trace, focus: Duration) -> BTreeSet<usize> 
         *budget = budget.saturating_sub(activation.probes.min(2 * STEPS_MAX));
         was_left
     };
-    let mut selected = BTreeSet::from_iter(before.iter().rev().filter(is_affordable).map(|one| one.id));
+    let mut selected =
+        BTreeSet::from_iter(before.iter().rev().filter(is_affordable).map(|one| one.id).chain(suspects));
     // Arguments are recorded where a call begins, and a message is often built by another thread.
     let mut added = selected.clone();
     for _ in 0..=TRIGGERS_MAX {

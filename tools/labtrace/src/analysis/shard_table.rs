@@ -1,6 +1,4 @@
 //! The shards of lab 4 as the servers' own variables have them.
-//!
-//! A shard is an element of a service's collection of structs, as in `shards[3].status`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,17 +17,12 @@ struct Cell<'a> {
     elements: usize,
 }
 
-fn shard_of(field: &Field) -> Option<usize> {
-    field.name.split_once('[')?.1.split_once("].")?.0.parse().ok().filter(|_| !field.is_rafts())
-}
-
 /// The failed shard on each server or, with a single server, the shards that it has changed. Equal rows are merged.
 pub(super) fn shard_table(trace: &Trace, at: Duration) -> Section {
     let mut shards: BTreeMap<(usize, usize), BTreeMap<&Field, Cell<'_>>> = BTreeMap::new();
     let mut changed = Vec::from_iter(trace.failed_shard);
     for update in trace.updates.iter().take_while(|update| update.at <= at) {
-        for (shard, write) in update.writes.iter().filter_map(|write| Some((shard_of(&write.field)?, write)))
-        {
+        for (shard, write) in update.writes.iter().filter_map(|write| Some((write.field.shard()?, write))) {
             let cell = shards.entry((shard, update.node)).or_default().entry(&write.field).or_default();
             match write.key {
                 None => *cell = Cell { value: write.new.as_deref(), elements: 0 },

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::focus::last_outage;
 use super::question::Question;
 use super::rows::{located, source};
 use crate::describe::seconds;
@@ -101,7 +102,13 @@ pub(super) fn waiting_threads(trace: &Trace, question: Question<'_>, nodes: &[us
         let mut groups = Vec::from_iter(alike.into_values());
         groups.sort_by_cached_key(|waits| (Reverse(urgency(waits[0])), waits[0].since));
         if groups.is_empty() {
-            let text = format!("{} has no thread that is waiting in your code", trace.names[node]);
+            let is_down = last_outage(trace, trace.events.partition_point(|event| event.at <= at), |other| {
+                other == node
+            })
+            .len()
+                == 1;
+            let state = if is_down { "is down" } else { "has no thread that is waiting in your code" };
+            let text = format!("{} {state}", trace.names[node]);
             rows.push(Detail::new(Level::Top, text).about(node).into());
         }
         let mut listed = Vec::new();
@@ -121,7 +128,7 @@ pub(super) fn waiting_threads(trace: &Trace, question: Question<'_>, nodes: &[us
             rows.extend(wait_chain(trace, waits, &open, at, &mut listed));
         }
         rows.extend(exited_thread(trace, node, at));
-        rows.extend(backlog(trace, node, &memory).filter(|_| question.is_above_raft()));
+        rows.extend(backlog(trace, node, at, &memory).filter(|_| question.is_above_raft()));
     }
     Section::new(SectionKind::Threads, "at the failure", rows)
 }
@@ -231,7 +238,9 @@ fn exited_thread(trace: &Trace, node: usize, at: Duration) -> Option<Row> {
             && start.is_some_and(|start| thread.began.abs_diff(start.at) < LONG)
             && trace.execution.waits_of(thread.last_wait).all(|wait| wait.kind != WaitKind::Reply)
     };
-    let serial = trace.execution.threads.iter().position(is_meant)?;
+    // The first to exit closes the channels of the others.
+    let exited = trace.execution.threads.iter().enumerate().filter(|(_, thread)| is_meant(thread));
+    let (serial, _) = exited.min_by_key(|(_, thread)| thread.ended)?;
     let thread = &trace.execution.threads[serial];
     let text =
         format!("{} exited at {}", thread_name(trace, serial), seconds(thread.ended.unwrap_or_default()));
@@ -257,10 +266,24 @@ fn memory_at(trace: &Trace, node: usize, at: Duration) -> Memory {
 }
 
 /// Says so if a server's Raft has entries that its service has not received.
-fn backlog(trace: &Trace, node: usize, memory: &Memory) -> Option<Row> {
-    let (applied, last) = (memory.applied?, memory.log.as_ref()?.last());
-    let text = format!("{} has applied {applied} of its {last} log entries", trace.names[node]);
-    (applied < last).then(|| Detail::new(Level::Top, text).about(node).into())
+fn backlog(trace: &Trace, node: usize, at: Duration, memory: &Memory) -> Option<Row> {
+    // Raft's own `last_applied` may be a whole batch ahead.
+    let mut own = trace.events.iter().rev().filter(|event| event.node == node && event.at <= at);
+    let log = memory.log.as_ref()?;
+    let delivered = own.find_map(|event| match event.deed {
+        EventKind::Applied { index, .. } => Some(Some(index)),
+        EventKind::AppliedSnapshot(last) => Some(Some(last.index)),
+        EventKind::Started(_) => Some(memory.applied),
+        EventKind::Crashed => Some(None),
+        _ => None,
+    })??;
+    let mut text = format!(
+        "{} has delivered {delivered} of its {} entries to the service",
+        trace.names[node],
+        log.last()
+    );
+    text.extend(memory.commit.map(|commit| format!("; its commit index is {commit}")));
+    (delivered < log.last()).then(|| Detail::new(Level::Top, text).about(node).into())
 }
 
 /// The section with the threads that sent a service its last two messages, and one that is still trying.

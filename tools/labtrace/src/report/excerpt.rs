@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 use super::layout::EXCERPT_ROWS;
 use super::listing::{Annotation, Listing, indentation};
 use super::wrap::{LongWords, wrap_line};
+use crate::describe::cut_to;
 
-/// The number of lines after the statement that are shown even if earlier ones are left out.
-const LINES_AFTER: usize = 2;
+/// The number of rows after the statement that are shown even if earlier ones are left out.
+const ROWS_AFTER: usize = 2;
 
 const NOT_RUN: &str = "  (not run)";
 
@@ -40,8 +41,9 @@ pub struct Excerpt {
 type Row = (Option<usize>, char, String);
 
 impl Excerpt {
-    /// The rows for `width` columns. There are at most `height`, unless the statement alone needs more.
-    fn rows(&self, width: usize, height: usize) -> Vec<Row> {
+    /// The rows for `width` columns. There are at most `height`, unless the statement alone needs more. The statement
+    /// ends within the first `lead`.
+    fn rows(&self, width: usize, lead: usize, height: usize) -> Vec<Row> {
         let context = *self.context.start()..=self.source.len().min(*self.context.end());
         let lines = Vec::from_iter(context.filter(|&number| self.is_code(number)));
         let is_skipped = |number: usize| self.skipped.iter().any(|lines| lines.contains(&number));
@@ -55,12 +57,14 @@ impl Excerpt {
             lines.partition_point(|line| line < self.statement.start()),
             lines.partition_point(|line| line <= self.statement.end()),
         );
-        let near = lines.len().min(end + LINES_AFTER);
         let (mut shown, mut used) = (BTreeMap::new(), 0);
-        for group in [
-            lines[first..near].to_vec(),
-            lines[..first].iter().rev().copied().collect(),
-            lines[near..].to_vec(),
+        for (group, height) in [
+            (lines[first..end].to_vec(), height),
+            (
+                lines[..first].iter().rev().copied().collect(),
+                lead.min(height).saturating_sub(ROWS_AFTER.min(lines.len() - end)),
+            ),
+            (lines[end..].to_vec(), height),
         ] {
             for number in group {
                 let rows = self.rows_of(listing, number, is_skipped(number));
@@ -76,11 +80,9 @@ impl Excerpt {
 
     fn rows_of(&self, listing: Listing<'_>, number: usize, is_skipped: bool) -> Vec<Row> {
         let mut texts = listing.rows(number);
-        if let Some(last) = texts
-            .last_mut()
-            .filter(|last| is_skipped && last.chars().count() + NOT_RUN.len() <= listing.width)
-        {
-            *last += NOT_RUN;
+        if is_skipped {
+            let line = self.source[number - 1].get(listing.dedent..).unwrap_or_default();
+            texts = vec![cut_to(line.into(), NOT_RUN, listing.width)];
         }
         let separator = if is_skipped { ':' } else { '|' };
         let mut rows = Vec::from_iter(
@@ -98,11 +100,11 @@ impl Excerpt {
         rows
     }
 
-    /// True for a line that is more than a closing bracket or a comment.
+    /// True for a line that is more than a bracket or a comment.
     fn is_code(&self, number: usize) -> bool {
         let line =
             number.checked_sub(1).and_then(|index| self.source.get(index)).map_or("", |line| line.trim());
-        !line.starts_with("//") && !line.chars().all(|character| "})];,".contains(character))
+        !line.starts_with("//") && !line.chars().all(|character| "{})];,".contains(character))
     }
 
     fn last_code_line(&self, number: usize) -> usize {
@@ -111,7 +113,10 @@ impl Excerpt {
 
     /// The numbers of the lines that it shows at its full height, in a file.
     pub fn shown_lines(&self) -> Vec<usize> {
-        self.rows(70, *EXCERPT_ROWS.end()).into_iter().filter_map(|(number, ..)| number).collect()
+        self.rows(70, *EXCERPT_ROWS.end(), *EXCERPT_ROWS.end())
+            .into_iter()
+            .filter_map(|(number, ..)| number)
+            .collect()
     }
 
     /// Such as `labraft/src/raft.rs:73, count_vote(voter = 1)`.
@@ -120,9 +125,9 @@ impl Excerpt {
         format!("{}:{}{call}", self.file, self.statement.start())
     }
 
-    pub(super) fn lines(&self, width: usize, height: usize) -> Vec<String> {
+    pub(super) fn lines(&self, width: usize, lead: usize, height: usize) -> Vec<String> {
         let digits = self.context.end().to_string().len().max(3);
-        let rows = self.rows(width.saturating_sub(digits + 3), height).into_iter();
+        let rows = self.rows(width.saturating_sub(digits + 3), lead, height).into_iter();
         rows.map(|(number, separator, text)| {
             format!(
                 "{:>digits$} {separator} {text}",

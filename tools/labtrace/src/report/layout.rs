@@ -15,9 +15,14 @@ const USUAL_WIDTH: usize = 80;
 const LABEL_INDENT: usize = 2;
 const ROW_INDENT: usize = 4;
 
-/// An excerpt takes what is left of this many lines, within its own limits.
-const FIRST_SCREEN: usize = 24;
-pub(super) const EXCERPT_ROWS: RangeInclusive<usize> = 6..=14;
+/// The lines that `cargo lab watch` has for a report at 80 by 24. The first excerpt's statement ends within them.
+const FIRST_SCREEN: usize = 18;
+
+/// The height of a further excerpt, and that of the first.
+pub(super) const EXCERPT_ROWS: RangeInclusive<usize> = 7..=12;
+
+/// The rows of the first screen that are kept for the statement and the lines around it.
+const LEAD_ROWS: usize = 8;
 
 /// Where the text goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,11 +36,24 @@ pub enum Layout {
 impl Report {
     /// The report as text.
     pub fn render(&self, layout: Layout) -> String {
-        let mut page = Page { layout, margin: 0, lines: Vec::new() };
+        let mut sections = self.sections.clone();
+        loop {
+            let page = self.page(&sections, layout);
+            if layout == Layout::File
+                || page.first_code.is_none_or(|above| above + LEAD_ROWS <= FIRST_SCREEN)
+                || !defer(&mut sections)
+            {
+                return page.lines.iter().flat_map(|line| [line, "\n"]).collect();
+            }
+        }
+    }
+
+    fn page(&self, sections: &[Section], layout: Layout) -> Page {
+        let mut page = Page { layout, margin: 0, lines: Vec::new(), first_code: None };
         if let Some(Heading { test, seed, at, class }) = &self.heading {
             page.row("", &format!("FAIL {test}  seed {seed}  t={}s  ({class})", seconds(*at)), LABEL_INDENT);
         }
-        for section in &self.sections {
+        for section in sections {
             page.margin = if self.heading.is_none() && section.kind == SectionKind::Observed {
                 0
             } else {
@@ -43,8 +61,25 @@ impl Report {
             };
             page.section(section);
         }
-        page.lines.iter().flat_map(|line| [line, "\n"]).collect()
+        page
     }
+}
+
+/// Moves the least important text above the first excerpt below it. Returns false if only the essentials are left.
+fn defer(sections: &mut Vec<Section>) -> bool {
+    use SectionKind::{Checked, Code, Expected, Follower, Observed, WakeUp};
+    let Some(code) = sections.iter().position(|section| section.kind == Code) else { return false };
+    let above = |kind| sections[..code].iter().position(|section| section.kind == kind);
+    let findings = || above(Follower).or(above(WakeUp)).filter(|_| sections[0].rows.len() == 1);
+    if let Some(index) = above(Expected).or(above(Checked)).or_else(findings) {
+        sections[index..=code].rotate_left(1);
+    } else if let [_, .., last] = &sections[0].rows[..] {
+        sections.insert(code + 1, Section::new(Observed, "", vec![last.clone()]));
+        sections[0].rows.pop();
+    } else {
+        return false;
+    }
+    true
 }
 
 impl Display for Report {
@@ -55,7 +90,7 @@ impl Display for Report {
 
 /// The lines of a section's rows in a file, without their indentation. Released methods return these.
 pub(crate) fn lines_of(rows: &[Row]) -> Vec<String> {
-    let mut page = Page { layout: Layout::File, margin: ROW_INDENT, lines: Vec::new() };
+    let mut page = Page { layout: Layout::File, margin: ROW_INDENT, lines: Vec::new(), first_code: None };
     page.rows(rows, 0);
     page.lines.iter().map(|line| line.get(ROW_INDENT..).unwrap_or_default().into()).collect()
 }
@@ -76,6 +111,8 @@ fn label(kind: SectionKind) -> &'static str {
         SectionKind::Checked => "checked",
         SectionKind::Expected => "expected",
         SectionKind::Follower => "follower",
+        SectionKind::Copy => "copy",
+        SectionKind::Proof => "proof",
         SectionKind::Code => "code",
         SectionKind::Output => "output",
         SectionKind::Stack => "stack",
@@ -108,6 +145,8 @@ struct Page {
     /// The indentation of the next lines.
     margin: usize,
     lines: Vec<String>,
+    /// The number of lines above the source of the first excerpt.
+    first_code: Option<usize>,
 }
 
 impl Page {
@@ -159,7 +198,8 @@ impl Page {
                 true => self.prose(&start, title, start.len()),
                 false => self.row(&start, title, start.len()),
             }
-            self.margin = ROW_INDENT;
+            // A proof is laid out for the full width.
+            self.margin = if *kind == SectionKind::Proof { LABEL_INDENT } else { ROW_INDENT };
         }
         self.rows(rows, if *kind == SectionKind::Steps { 4 } else { 2 });
     }
@@ -189,10 +229,13 @@ impl Page {
                 }
                 Row::Excerpt(excerpt) => {
                     self.prose("--> ", &excerpt.heading(), 4);
-                    let height = FIRST_SCREEN
-                        .saturating_sub(self.lines.len())
-                        .clamp(*EXCERPT_ROWS.start(), *EXCERPT_ROWS.end());
-                    excerpt.lines(self.room(), height).iter().for_each(|line| self.row("", line, 6));
+                    let (lead, height) = match self.first_code {
+                        None => (FIRST_SCREEN.saturating_sub(self.lines.len()), *EXCERPT_ROWS.end()),
+                        Some(_) => (*EXCERPT_ROWS.start(), *EXCERPT_ROWS.start()),
+                    };
+                    self.first_code =
+                        self.first_code.or((!excerpt.source.is_empty()).then_some(self.lines.len()));
+                    excerpt.lines(self.room(), lead, height).iter().for_each(|line| self.row("", line, 6));
                 }
                 Row::Table(rows) => self.table(rows),
                 Row::Servers(table) => table.lines(self.room()).iter().for_each(|line| self.row("", line, 4)),

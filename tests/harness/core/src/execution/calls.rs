@@ -145,6 +145,7 @@ impl ExecutionRecorder {
         };
         let Some(call) = stack.last_mut().filter(|call| call.function == function) else { return };
         call.statement = Some(statement);
+        self.execution.statements[statement].is_in_closure |= call.is_closure;
         let Some(steps) = &mut open.steps else { return };
         let step = Step {
             statement,

@@ -113,6 +113,7 @@ impl ExecutionRecorder {
                 line: format!("{file}:{}", own.line).into(),
                 end_line: own.end_line,
                 nested: next..next + own.nested,
+                is_in_closure: false,
             };
             statements.extend((known.statement + 1..).zip(function.statements).map(statement));
             sites.extend(function.sites.iter().map(site));

@@ -2,7 +2,7 @@
 
 use labtrace::analysis::{Input, Symptom};
 
-use super::{CLIENT, END_TO_END, Rule, SERVICE, contract, liveness, performance, safety};
+use super::{CLIENT, END_TO_END, Rule, SERVICE, Subject, contract, liveness, performance, safety};
 
 rules! {
     // The key-value service.
@@ -101,7 +101,8 @@ rules! {
         performance("a server does not take a snapshot before its log reaches the limit", "")
             .owned_by(&["3b::snapshot_size", "4c::content_deleted"]).about(SERVICE);
     SNAPSHOT_COVERS_RECEIVED =
-        safety("a snapshot covers only entries that the service has applied", "Raft 7").about(SERVICE);
+        safety("a snapshot covers only entries that the service has applied", "Raft 7")
+            .about(&[Subject::Service, Subject::Snapshot]);
     SNAPSHOT_FREES_LOG = performance("a snapshot frees enough log to be worth its cost", "Raft 7")
         .owned_by(&["3b::snapshot_size", "4c::content_deleted"]).about(SERVICE);
     ONE_SNAPSHOT_AT_A_TIME = performance("a service takes one snapshot at a time", "")

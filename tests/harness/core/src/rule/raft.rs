@@ -64,7 +64,7 @@ rules! {
     ).about(RESTRICTION);
     NEW_TERM_FOR_EACH =
         liveness("a candidate starts each election in a new term", "Raft 5.2").about(ELECTIONS);
-    OWN_NAME = safety("a candidate requests votes for itself", "Raft 5.2").about(ELECTIONS);
+    OWN_NAME = safety("a candidate requests votes for itself", "Raft 5.2");
     ASKS_ALL = liveness("a candidate requests a vote from every other server", "Raft 5.2").about(ELECTIONS);
     VOTE_COUNTS_IN_ITS_TERM =
         safety("a vote counts only in the term for which it was requested", "Raft 5.2").about(ELECTIONS);

@@ -8,6 +8,7 @@ use labtrace::{FailurePoint, Subject, Trace};
 use crate::nodes::node_of;
 use crate::rule;
 use crate::source_files::{Part, is_students, part_of};
+use crate::variables::watched_text;
 use crate::violation::Violation;
 
 /// The number of source lines that a report aims to name.
@@ -21,7 +22,7 @@ pub(super) fn analysis(violation: &Violation, trace: &Trace, is_scripted: bool) 
     analyze(trace, question(violation, trace, is_scripted))
 }
 
-fn question<'a>(violation: &'a Violation, trace: &Trace, is_scripted: bool) -> Question<'a> {
+pub(super) fn question<'a>(violation: &'a Violation, trace: &Trace, is_scripted: bool) -> Question<'a> {
     let (details, is_action) = (&violation.details, violation.rule.is_about_action());
     // The server or client that failed on its own, for example by panicking.
     let node = details.by.map(|by| node_of(by).0 as usize).filter(|&node| node < trace.names.len());
@@ -65,6 +66,7 @@ fn question<'a>(violation: &'a Violation, trace: &Trace, is_scripted: bool) -> Q
         input,
         is_panic,
         line,
+        watched_text,
     }
 }
 
@@ -72,6 +74,8 @@ fn question<'a>(violation: &'a Violation, trace: &Trace, is_scripted: bool) -> Q
 pub(super) fn symptom(violation: &Violation) -> Symptom {
     match violation.rule.symptom() {
         Symptom::Timeout if violation.details.by.is_some() => Symptom::Other,
+        // A client that is stuck has used up the budget.
+        _ if violation.rule == rule::WORK_IS_BOUNDED && violation.details.line.is_none() => Symptom::Timeout,
         symptom => symptom,
     }
 }

@@ -119,6 +119,10 @@ pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: R
     report.sections.extend(details.analysis.iter().flat_map(|analysis| analysis.sections.clone()));
     report.sections.extend(details.passing_run.map(PassingRun::section));
     report.sections.extend(faults(details.faults, details.is_scripted));
+    if violation.details.is_laid_out && report.section(SectionKind::Code).is_some() {
+        let proof = std::mem::replace(&mut report.sections[0].rows, vec![sentence(&violation.summary())]);
+        report.sections.push(Section::new(SectionKind::Proof, "from the clients' history", proof));
+    }
     report.sections.sort_by_key(|section| match section.kind {
         SectionKind::Faults | SectionKind::Steps if details.faults.len() > FEW_FAULTS => SectionKind::Compare,
         kind => kind,

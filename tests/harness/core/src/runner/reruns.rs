@@ -6,10 +6,11 @@ use std::time::Duration;
 use labgrading::Test;
 use labrpc::{Config, Recording, Turn};
 use labtrace::Trace;
-use labtrace::analysis::{Symptom, activations_to_record};
+use labtrace::analysis::{Selection, Symptom, select};
 use labtrace::variables::Watching;
 use parking_lot::Mutex;
 
+use super::question::question;
 use super::run::{RunSpec, SeedRun, simulate};
 use super::scenario::Scenario;
 use crate::context::Context;
@@ -83,7 +84,7 @@ fn further_run(
     let (rerun, _) =
         repeat(RunSpec { scenario, test, ..run }, config, recorded.clone(), Inspection::default());
     let is_further = |other: &Violation| {
-        other.at > violation.at && (other.rule != violation.rule || test_steps(&rerun) > test_steps(recorded))
+        test_steps(&rerun) > test_steps(recorded) || (other.at > violation.at && other.rule != violation.rule)
     };
     let got_further = rerun.outcome.as_ref().err().is_none_or(is_further);
     rerun.trace.filter(|_| got_further)
@@ -115,8 +116,13 @@ pub(super) fn diagnosed(run: RunSpec<'_>, config: Config, recorded: SeedRun, foc
     let mut recorded = with_lost_wake_up(run, config.clone(), recorded);
     let Some(trace) = recorded.trace.as_ref().filter(|_| recorded.is_inspectable()) else { return recorded };
     let is_watched = trace.watching() == Watching::Available && !recorded.is_runaway();
-    let budget = is_watched.then(|| Budget::new(recorded.steps, trace.added_by(focus)));
-    let activations = activations_to_record(trace, focus);
+    let question = recorded
+        .outcome
+        .as_ref()
+        .err()
+        .map(|violation| question(violation, trace, run.scenario.style.is_script()));
+    let Selection { activations, origin } = select(trace, question, focus);
+    let budget = is_watched.then(|| Budget::new(recorded.steps, trace.added_by(focus)).around(origin));
     let mut plans = vec![Inspection { budget, activations: activations.clone(), ..Inspection::default() }];
     if is_watched && !activations.is_empty() {
         // If a faulty `Debug` changes the run, either half may still succeed alone.

@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 
 use super::kit_panics;
 use super::report::StoredFailure;
-use super::scenario::{Scenario, Style};
+use super::scenario::Scenario;
 use super::simulator_failure::{violation_of, violation_of_limit, violation_of_run};
 use super::unwritten::not_started;
 use crate::context::{Context, Outputs};
@@ -25,7 +25,7 @@ use crate::rule::{self, Rule};
 use crate::run_limits;
 use crate::source_files;
 use crate::variables::Inspection;
-use crate::violation::Violation;
+use crate::violation::{Details, Violation};
 use crate::warnings::Warnings;
 
 /// No call takes fewer steps, so only large messages make a run cost more than its steps.
@@ -199,7 +199,7 @@ pub(super) fn simulate(
     };
     let servers = servers.on(run.test, seed);
     let selection = FaultSelection { numbers: run.keep.map(<[usize]>::to_vec), ..FaultSelection::default() };
-    let trace = Trace::new(servers, scope >= Scope::Disk, style != Style::ServiceScript);
+    let trace = Trace::new(servers, scope >= Scope::Disk, true);
     let outputs = Outputs {
         warnings: Warnings::new(run.precautions, enforced),
         inspection: inspection.into(),
@@ -230,11 +230,11 @@ pub(super) fn simulate(
                 Some(missing) => Err(Violation { at: virtual_time, ..missing }),
                 None => outcome,
             };
-            let outcome = after_obstacle(outcome, outputs.obstacle.lock().take());
             if is_runaway(&outcome) {
                 trace.keep_last(RUNAWAY_EVENTS);
             }
             let mut trace = (config.record != Recording::Off).then(|| trace.finish(nodes));
+            let outcome = after_obstacle(outcome, outputs.obstacle.lock().take(), trace.as_mut());
             let mut cost = steps.max(STEPS_PER_UNIT * diagnostics.work);
             if is_runaway(&outcome) {
                 cost = RUNAWAY_COST;
@@ -282,13 +282,24 @@ fn recorded_so_far() -> Option<Trace> {
     Some(writer.finish(names))
 }
 
-/// Puts `obstacle` first in a violation that it can explain.
-fn after_obstacle<T>(outcome: Result<T, Violation>, obstacle: Option<String>) -> Result<T, Violation> {
+/// Puts `obstacle` first in a violation that it can explain. Without one, a stuck client explains an exhausted budget.
+fn after_obstacle<T>(
+    outcome: Result<T, Violation>,
+    obstacle: Option<String>,
+    trace: Option<&mut Trace>,
+) -> Result<T, Violation> {
     let is_runaway = is_runaway(&outcome);
     outcome.map_err(|mut violation| {
         if let Some(obstacle) = obstacle.filter(|_| is_runaway || violation.rule.is_about_timeout()) {
             violation.seen = format!("{obstacle}\n{}", violation.seen);
             violation.details.summary = None;
+        } else if let Some(stuck) = trace
+            .filter(|_| violation.rule == rule::WORK_IS_BOUNDED)
+            .and_then(|trace| trace.involve_stuck_client(violation.at))
+        {
+            violation.seen = format!("{stuck}\nThe run then exceeded its work budget.");
+            violation.expected = "the call returns".into();
+            *violation.details = Details::default();
         }
         violation
     })

@@ -27,12 +27,24 @@ pub(crate) struct Budget {
     per_borrow: i64,
     /// The serial number of the event at which the run fails or ends.
     focus: usize,
+    /// That of the event at which the damage has probably begun.
+    origin: Option<usize>,
 }
 
 impl Budget {
     /// The budget for a run that is known to take `steps` steps.
     pub(crate) fn new(steps: u64, focus: usize) -> Budget {
-        Budget { left: INITIAL, per_borrow: PER_BORROW.min(EARNED_MAX / steps.max(1)) as i64, focus }
+        Budget {
+            left: INITIAL,
+            per_borrow: PER_BORROW.min(EARNED_MAX / steps.max(1)) as i64,
+            focus,
+            origin: None,
+        }
+    }
+
+    /// Also exempts the events around the one with this serial number.
+    pub(crate) fn around(self, origin: Option<usize>) -> Budget {
+        Budget { origin, ..self }
     }
 
     pub(super) fn earn(&mut self) {
@@ -46,6 +58,7 @@ impl Budget {
 
     pub(super) fn is_exempt(&self, events: usize) -> bool {
         (events..=events + EXEMPT_EVENTS).contains(&self.focus)
+            || self.origin.is_some_and(|origin| origin.abs_diff(events) <= EXEMPT_EVENTS / 2)
     }
 
     /// Pays for a comparison. Returns false if watching must be abandoned.

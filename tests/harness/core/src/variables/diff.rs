@@ -8,12 +8,22 @@ use labrpc::watching::WatchedLog;
 use labtrace::variables::{Field, LIST, MAP, Write, abridged};
 
 use super::parse::{self, Leaf};
+use crate::abbreviation::abbreviated;
 
 /// Stands for the log in the text of a value.
 pub(super) const LOG: &str = "<log>";
 
 /// Longer keys and values are abridged.
 const TEXT_MAX: usize = 120;
+
+fn shortened(text: &str) -> String {
+    abridged(&abbreviated(text), TEXT_MAX)
+}
+
+/// How a string appears as a key or a value of a watched variable.
+pub(crate) fn watched_text(string: &str) -> String {
+    shortened(&format!("{string:?}"))
+}
 
 /// The last known contents of a watched value.
 #[derive(Default)]
@@ -137,7 +147,7 @@ impl Writes {
             let names = || value.into_iter().flat_map(parse::field_names).map(String::from).collect();
             self.element_fields.entry(field.clone()).or_insert_with(names);
         }
-        let shown = |text| abridged(&with_run_times(text, self.clock_offset), TEXT_MAX).into();
+        let shown = |text| shortened(&with_run_times(text, self.clock_offset)).into();
         self.list.push(Write {
             field: field.clone(),
             key: key.map(shown),

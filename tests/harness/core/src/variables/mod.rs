@@ -26,6 +26,7 @@ use labtrace::{EventKind, Writer};
 use parking_lot::Mutex;
 
 pub(crate) use self::budget::Budget;
+pub(crate) use self::diff::watched_text;
 use self::diff::{Baseline, LOG, Log};
 pub(crate) use self::values::Inspection;
 use self::values::ValueFormatter;

@@ -13,9 +13,13 @@ use labrpc::watching::Value;
 use parking_lot::Mutex;
 
 use super::Budget;
+use crate::abbreviation::abbreviated;
 
 /// The number of characters after which a value is truncated.
 const LENGTH_MAX: usize = 160;
+
+/// The same before padding is abbreviated. A request with a long key fits.
+const RAW_LENGTH_MAX: usize = 420;
 
 /// The text of a value whose type is left out.
 const UNFORMATTABLE: &str = "<its `Debug` failed>";
@@ -74,15 +78,20 @@ impl ValueFormatter {
             return None;
         }
         *self.inspection.suspect.lock() = None;
-        Some(match (result, text.length > LENGTH_MAX) {
-            (_, true) => (text.text + "..").into(),
-            (Ok(Ok(())), false) => text.text.into(),
+        Some(match (result, text.length > RAW_LENGTH_MAX) {
+            // The length of a repetition that was cut short is unknown.
+            (_, true) => truncated(&text.text),
+            (Ok(Ok(())), false) => truncated(&abbreviated(&text.text)),
             _ => UNFORMATTABLE.into(),
         })
     }
 }
 
-/// A buffer that fails after [`LENGTH_MAX`] characters, which ends even a `Debug` that would print forever.
+fn truncated(text: &str) -> Arc<str> {
+    text.char_indices().nth(LENGTH_MAX).map_or(text.into(), |(end, _)| format!("{}..", &text[..end]).into())
+}
+
+/// A buffer that fails after [`RAW_LENGTH_MAX`] characters, which ends even a `Debug` that would print forever.
 #[derive(Default)]
 struct Truncated {
     text: String,
@@ -93,7 +102,7 @@ impl Write for Truncated {
     fn write_str(&mut self, piece: &str) -> fmt::Result {
         for character in piece.chars() {
             self.length += 1;
-            if self.length > LENGTH_MAX {
+            if self.length > RAW_LENGTH_MAX {
                 return Err(fmt::Error);
             }
             self.text.push(if character.is_control() { ' ' } else { character });

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use harness_core::node_of;
 use labcheck::{Anomaly, Background, KvInput, KvOperation, KvOutcome, KvWitness, OpId};
-use labkv::{GetArgs, SwapArgs};
+use labkv::SwapArgs;
 use labraft::ServerId;
 use labrpc::Request;
 use labtrace::{Bytes, Event, EventKind, Index, Trace};
@@ -40,7 +40,7 @@ pub(super) struct Evidence<'a> {
     history: &'a History,
     calls: &'a RequestLog,
     checks: &'a ServiceChecks,
-    pub(super) trace: &'a Trace,
+    trace: &'a Trace,
     /// See [`Trace::operations_by_command`].
     operations: BTreeMap<&'a Bytes, usize>,
 }
@@ -104,20 +104,9 @@ impl<'a> Evidence<'a> {
         let mut facts = Vec::from_iter(lacking.iter().flat_map(|text| text.lines()).map(str::to_owned));
         facts.extend(requested.iter().find_map(|one| self.emptied_key(one, requested)));
         let shown = &requested[requested.len().saturating_sub(SHOWN)..];
-        if let Some(put) = repeated {
-            facts.extend(self.describe_repeated(put, requested, &log));
-            facts.extend(self.writes_between_duplicates(put, &log));
-            facts.extend(self.gets_between_duplicates(put, &log));
-        }
-        for one in shown.iter().filter(|one| repeated.is_none_or(|put| put.id != one.id)) {
-            facts.push(self.summary(one, requested, &log));
-            if repeated.is_none() {
-                facts.extend(self.writes_between_duplicates(one, &log));
-            }
-        }
-        if repeated.is_none() && is_repetition(witness.anomaly) {
-            facts.extend(shown.iter().find_map(|one| self.gets_between_duplicates(one, &log)));
-        }
+        facts.extend(repeated.and_then(|put| self.describe_repeated(put, requested, &log)));
+        let others = shown.iter().filter(|one| repeated.is_none_or(|put| put.id != one.id));
+        facts.extend(others.map(|one| self.summary(one, requested, &log)));
         let begun = requested.iter().map(|one| self.history.invoked_at(one.id)).min().unwrap_or_default();
         for (server, at) in shown.iter().filter_map(|one| one.replied) {
             let restored =
@@ -180,31 +169,6 @@ impl<'a> Evidence<'a> {
         Some(format!("{label}, C{client}'s {kind} {value:?}, was {commits}; {reader} saw its value."))
     }
 
-    /// Lists the client's last gets to reach a leader between the first and the last copy of `one` in the committed
-    /// `log`, preferring those older than `one`. A get cannot be located in a log, but it may change the session.
-    fn gets_between_duplicates(&self, one: &Requested<'_>, log: &[(Index, &Bytes)]) -> Option<String> {
-        let (events, copies, write) = (&self.trace.events, one.indexes_in(log), one.asked.first()?);
-        let applied = |copy: Index| {
-            events
-                .iter()
-                .position(|event| matches!(event.deed, EventKind::Applied { index, .. } if index == copy))
-        };
-        let between = events.get(applied(*copies.first()?)?..applied(*copies.last()?)?)?;
-        let sent = self.calls.of_client(write.client, 0..u64::MAX);
-        let gets: BTreeMap<u64, &SentRequest> =
-            sent.iter().filter(|get| get.kind == GetArgs::KIND).map(|get| (get.call, get)).collect();
-        let number_of = |event: &Event| {
-            let EventKind::Received { sent } = event.deed else { return None };
-            let get = gets.get(&events[sent].message()?.call)?;
-            (node_of(self.calls.leader_at(event.at)?.server).0 as usize == event.node).then_some(get.number)
-        };
-        let gets = describe_gets(between.iter().filter_map(number_of).collect(), write.number)?;
-        Some(format!(
-            "Between the copies of {}, a leader received C{}'s {gets}.",
-            one.id, one.operation.client
-        ))
-    }
-
     /// Describes a swap that claimed to fill an emptied key, if a later operation found the key still empty.
     fn emptied_key(&self, swap: &Requested<'_>, all: &[Requested<'_>]) -> Option<String> {
         let (history, operations) = (self.history, self.history.operations());
@@ -229,28 +193,6 @@ impl<'a> Evidence<'a> {
              still found \"\".",
             swap.id
         ))
-    }
-
-    /// Lists the client's other writes that directly precede a duplicate of `one` in the committed `log`. They show
-    /// what the client's session had last seen.
-    fn writes_between_duplicates(&self, one: &Requested<'_>, log: &[(Index, &Bytes)]) -> Option<String> {
-        let (history, client) = (self.history, one.operation.client);
-        let is_own = |&id: &OpId| history.operations().get(id).is_some_and(|other| other.client == client);
-        let own: BTreeMap<usize, OpId> = history.ids().filter(is_own).map(|id| (id.number(), id)).collect();
-        let write_in = |&(index, command): &(Index, &Bytes)| {
-            let id = *own.get(self.operations.get(command)?)?;
-            Some((index, self.calls.of_operation(history, id).first()?.number))
-        };
-        let number = one.asked.first()?.number;
-        let before_duplicate = |pair: &[Index]| {
-            let earlier = &log[..log.partition_point(|(index, _)| *index < pair[1])];
-            let mut between = earlier.iter().rev().take_while(|(index, _)| pair[0] < *index);
-            let (index, other) = between.find_map(write_in)?;
-            Some(format!("seq {other} at index {index}, then seq {number} again at {}", pair[1]))
-        };
-        let pairs = Vec::from_iter(one.indexes_in(log).windows(2).filter_map(before_duplicate).take(SHOWN));
-        (!pairs.is_empty())
-            .then(|| format!("C{client}'s writes were committed out of order: {}.", pairs.join("; ")))
     }
 }
 
@@ -318,16 +260,6 @@ fn commits(indexes: &[Index]) -> Option<String> {
     })
 }
 
-/// Names the last few gets with these sequence numbers: only those below `write`, if there are any.
-fn describe_gets(mut numbers: Vec<u64>, write: u64) -> Option<String> {
-    let has_older = numbers.iter().any(|&number| number < write);
-    numbers.retain(|&number| !has_older || number < write);
-    numbers.dedup();
-    let last = Vec::from_iter(numbers[numbers.len().saturating_sub(SHOWN)..].iter().map(u64::to_string));
-    let (older, plural) = (if has_older { "older " } else { "" }, if last.len() > 1 { "s" } else { "" });
-    (!last.is_empty()).then(|| format!("{older}get{plural} with seq {}", last.join(", ")))
-}
-
 /// The commands that any server had applied by `end`, in log order.
 fn committed(trace: &Trace, end: Duration) -> Vec<(Index, &Bytes)> {
     let events = trace.events.iter().take_while(|event| event.at <= end);
@@ -368,16 +300,4 @@ fn applied_by(trace: &Trace, server: ServerId, at: Duration) -> Option<Index> {
         }
     }
     applied
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn gets_that_are_older_than_the_write_take_precedence() {
-        assert_eq!(describe_gets(vec![8, 3, 3, 9], 5).as_deref(), Some("older get with seq 3"));
-        assert_eq!(describe_gets(vec![8, 9], 5).as_deref(), Some("gets with seq 8, 9"));
-        assert_eq!(describe_gets(Vec::new(), 5), None);
-    }
 }

@@ -4,7 +4,6 @@
 //! recorded in a [`History`], which is checked for linearizability at the end of the test. Tests therefore never need
 //! to compare a result with an expected value.
 
-mod causal_path;
 mod client;
 mod compaction;
 mod coverage;
@@ -25,7 +24,7 @@ use std::time::Duration;
 
 use harness_core::limits::{OPERATION_WITHIN, POLL_INTERVAL};
 use harness_core::{
-    Context, Details, OperationKind, Step, SystemUnderTest, Task, Violation, blocking_line, node_of, rule,
+    Context, OperationKind, Step, SystemUnderTest, Task, Timeline, Violation, blocking_line, node_of, rule,
 };
 use harness_raft::{Cluster, Monitor, RaftProgress};
 use labcheck::{KvInput, OpId};
@@ -37,7 +36,6 @@ use labrpc::{
     WaitReason, WaitingThread, World,
 };
 
-use self::causal_path::causal_path;
 use self::client::ClientNode;
 pub use self::client::{Client, Pending};
 pub(crate) use self::client::{Slot, start_client};
@@ -80,6 +78,7 @@ impl KvCluster {
     pub fn start(monitor: Rc<Monitor>, limit: Option<usize>) -> KvCluster {
         let context = &monitor.context().clone();
         let calls = RequestLog::new(context.nodes().servers);
+        context.decode_requests(crate::decoder::decode);
         monitor.observe_before(calls.clone());
         let (servers, checks) = KV_SERVICE.start(monitor.clone(), limit);
         let progress = RaftProgress::follow(&monitor);
@@ -149,11 +148,10 @@ impl KvCluster {
         let illegal = self.history.borrow().judge(|history, witness, end| {
             let writer = self.context().trace().lock();
             let evidence = Evidence::new(history, &self.calls, &self.checks, writer.trace());
-            let mut requested = evidence.requested(&witness.operations);
+            let requested = evidence.requested(&witness.operations);
             let repeated = evidence.repeated_put(&requested, end);
             let known = evidence.diagnose(witness, &requested, repeated.as_ref(), end);
-            requested.extend(repeated.filter(|put| !witness.operations.contains(&put.id)));
-            (Some(known), causal_path(evidence.trace, end, &requested))
+            (Some(known), Timeline::default())
         });
         if let Some(violation) = illegal {
             let parts = [violation.seen.as_str(), &self.explanation];
@@ -356,17 +354,11 @@ impl KvCluster {
         if let Some((id, operation, begun)) = late {
             let asked = self.calls.of_operation(&self.history.borrow(), id);
             self.progress.note_timeout();
-            self.context().end_run(self.timed_out(id, &operation, begun, &asked));
+            self.context().end_run(self.timed_out(&operation, begun, &asked));
         }
     }
 
-    fn timed_out(
-        &self,
-        id: OpId,
-        operation: &Invocation,
-        begun: Duration,
-        asked: &[SentRequest],
-    ) -> Violation {
+    fn timed_out(&self, operation: &Invocation, begun: Duration, asked: &[SentRequest]) -> Violation {
         let blockers = self.blockers(asked);
         let shown = Vec::from_iter(self.threads_of(operation).into_iter().map(|thread| thread.stuck));
         self.context().involve(rule::OPERATION_RETURNS, [self.clients[operation.client].node]);
@@ -381,10 +373,7 @@ impl KvCluster {
             ),
         );
         let line = blocking_line(if blockers.is_empty() { &shown } else { &blockers });
-        let (history, writer) = (&*self.history.borrow(), self.context().trace().lock());
-        let evidence = Evidence::new(history, &self.calls, &self.checks, writer.trace());
-        let timeline = causal_path(evidence.trace, self.servers.now(), &evidence.requested(&[id]));
-        violation.with(Details { line: line.map(str::to_owned), timeline, ..Details::default() })
+        violation.at_line(line)
     }
 
     /// The server threads that are blocking these requests: the requests' handlers, and threads that have been

@@ -71,6 +71,7 @@ impl ClientScript {
     /// Starts the scripted servers, which initially reject every request.
     pub fn new(context: &Context) -> ClientScript {
         let (world, servers) = (context.world(), context.nodes().servers);
+        context.decode_requests(crate::decoder::decode);
         context.observe(Rc::new(Observers::default()));
         context.nodes().add_to(world);
         let fakes = Arc::default();

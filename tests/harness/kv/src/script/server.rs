@@ -57,8 +57,10 @@ impl ServiceScript {
                 Some(gate) => gate.behind(&told, applied),
                 None => applied,
             };
+            harness_raft::record_deliveries(&told, node_of(0), &applied);
             start_service(make, raft, applied, persister, of_start.get())
         });
+        context.decode_requests(crate::decoder::decode);
         let raft = Script::new(context, Some(above));
         let clients = raft.world().add_node("clients");
         let started = raft.world().start(clients, ANSWER_WITHIN, Handlers::new);

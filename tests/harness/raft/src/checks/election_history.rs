@@ -19,7 +19,7 @@ pub(crate) struct ElectionHistory {
     /// When each server last requested votes or acted as leader.
     last_sign: Vec<Duration>,
     /// The highest term in which a leader sent a message.
-    last_led: Term,
+    pub(crate) last_led: Term,
     /// When any server last sent a request as leader.
     pub(crate) led_at: Duration,
 }

@@ -1,0 +1,187 @@
+//! Explains a failure above Raft by the request that went wrong, instead of the one that noticed.
+//!
+//! A check rejects a reply, a client's request, or a wait. `origin` follows a reply back through its `lineage` to the
+//! first abnormal event, `damage` and `stuck` choose the `code` for that, and `life` lists the events. Nothing here
+//! affects a verdict.
+
+mod code;
+mod copies;
+mod damage;
+mod life;
+mod lineage;
+mod origin;
+mod replicas;
+mod stuck;
+
+use std::collections::BTreeSet;
+
+use self::life::Life;
+use self::origin::Observation;
+use self::replicas::Replicas;
+use super::evidence::{Evidence, handling};
+use super::positions::Position;
+use super::question::{Question, Symptom};
+use crate::event::EventKind;
+use crate::meaning::Subject;
+use crate::report::Section;
+use crate::trace::Trace;
+
+/// What a report shows about a service or a client.
+#[derive(Default)]
+pub(super) struct Explanation {
+    /// Most direct first.
+    pub(super) evidence: Vec<Evidence>,
+    pub(super) copy: Option<Section>,
+    /// The life of the offending request, which replaces the other events.
+    pub(super) life: Option<Section>,
+    /// The events whose handling a rerun should record, most important first.
+    pub(super) suspects: Vec<usize>,
+}
+
+/// A failure that is being explained.
+struct Case<'a> {
+    trace: &'a Trace,
+    replicas: &'a Replicas<'a>,
+    question: Question<'a>,
+    /// The number of events up to the failure.
+    end: usize,
+    life: Life,
+    explanation: Explanation,
+}
+
+/// `None` unless the failure is about a request. `node` is the first one involved.
+pub(super) fn explain(trace: &Trace, question: Question<'_>, node: usize) -> Option<Explanation> {
+    if !question.is_above_raft() || question.is_panic || trace.requests.list.is_empty() {
+        return None;
+    }
+    let (replicas, end) =
+        (&Replicas::of(trace), trace.events.partition_point(|event| event.at <= question.moment.at));
+    let mut case =
+        Case { trace, replicas, question, end, life: Life::default(), explanation: Explanation::default() };
+    match question.symptom {
+        Symptom::Timeout => case.stuck(node)?,
+        _ if question.line.is_some() || !(question.is_action || question.moment.node.is_some()) => {
+            return None;
+        }
+        _ if question.subjects == [Subject::Client] => case.wrong_client(),
+        _ => case.wrong_server()?,
+    }
+    let Case { life, mut explanation, .. } = case;
+    explanation.suspects.splice(..0, life.abnormal.into_iter().chain(life.related.iter().copied()));
+    // A test's own selection of events gives way only to one that has an abnormal event.
+    let is_shown = life.abnormal.is_some() || (life.request.is_some() && question.timeline.is_none());
+    explanation.life = is_shown.then(|| life.section(replicas, end));
+    Some(explanation)
+}
+
+impl<'a> Case<'a> {
+    fn name(&self, event: usize) -> &'a str {
+        &self.trace.names[self.trace.events[event].node]
+    }
+
+    /// Adds an excerpt, if its step is known.
+    fn show(&mut self, title: String, position: Option<Position>) {
+        self.explanation.evidence.extend(position.map(|position| Evidence::at(self.trace, title, position)));
+    }
+
+    fn observe(&self, reply: usize) -> Option<Observation<'a>> {
+        Observation::of(self.replicas, reply, self.question.watched_text)
+    }
+
+    /// The events at the very moment of the failure, latest first.
+    fn last_moment(&self) -> impl Iterator<Item = usize> {
+        (0..self.end).rev().take_while(|&event| self.trace.events[event].at == self.question.moment.at)
+    }
+
+    /// The receipt of the last reply that a client got from a server before an event.
+    fn last_receipt(&self, client: usize, before: usize) -> Option<usize> {
+        let trace = self.trace;
+        (0..before).rfind(|&event| {
+            let event = &trace.events[event];
+            event.node == client
+                && matches!(event.deed, EventKind::Received { sent } if trace.reply(sent).is_some())
+        })
+    }
+
+    /// The replies that the check has rejected, latest first.
+    fn rejected_replies(&self) -> Vec<usize> {
+        let trace = self.trace;
+        let is_rejected = |&event: &usize| match trace.events[event].deed {
+            EventKind::Returned { operation } => {
+                trace.proof.contains(&operation) || trace.events[event].at == self.question.moment.at
+            }
+            _ => false,
+        };
+        let returns = (0..self.end).rev().filter(is_rejected);
+        let receipts = returns.filter_map(|event| self.last_receipt(trace.events[event].node, event));
+        let is_reply = |&event: &usize| trace.reply(event).is_some();
+        // A script checks a reply after it has arrived, whereas a cluster's checks see it being sent.
+        let last = self
+            .last_moment()
+            .find(is_reply)
+            .or_else(|| (0..self.end).rfind(is_reply).filter(|_| self.question.is_scripted));
+        last.into_iter().chain(receipts.map(|receipt| trace.send_event(receipt))).collect()
+    }
+
+    fn wrong_server(&mut self) -> Option<()> {
+        /// The number of a witness's operations that are followed.
+        const REPLIES_MAX: usize = 4;
+        let trace = self.trace;
+        if self.question.subjects.contains(&Subject::Snapshot) {
+            let save = last_snapshot(trace, self.end, self.last_moment().next())?;
+            self.show(
+                format!("with which {} took that snapshot", self.name(save)),
+                code::call_into_raft(trace, save),
+            );
+            return Some(());
+        }
+        let mut replies = self.rejected_replies();
+        replies.truncate(REPLIES_MAX);
+        let faults = replies
+            .iter()
+            .filter_map(|&reply| self.observe(reply))
+            .filter_map(|observed| Some((observed.fault()?, observed)));
+        let is_sole = replies.len() == 1;
+        // The writes of a witness are not wrong in themselves.
+        let faults =
+            faults.filter(|(fault, observed)| is_sole || fault.is_origin() || observed.returns_value());
+        match faults.min_by_key(|(fault, _)| !fault.is_origin()) {
+            Some((fault, observed)) => self.damage(&observed, fault),
+            None => {
+                self.life.request = replies.last().and_then(|&reply| trace.request_id(reply));
+                self.life.related = BTreeSet::from_iter(replies);
+            }
+        }
+        Some(())
+    }
+
+    /// Shows where a client sent the request that a check has rejected, or returned without a successful reply.
+    fn wrong_client(&mut self) {
+        let trace = self.trace;
+        let is_request = |&event: &usize| trace.sent_request(event).is_some();
+        let send = self.last_moment().map(|event| trace.send_event(event)).find(is_request);
+        if let Some(send) = send {
+            return self.show(
+                format!("with which {} sent {}", self.name(send), trace.events[send].text),
+                code::next_request(trace, send),
+            );
+        }
+        let receipt = (0..self.end).rfind(is_request).and_then(|send| {
+            self.last_receipt(trace.events[send].node, self.end).filter(|&receipt| receipt > send)
+        });
+        let rejection = receipt.filter(|&receipt| {
+            trace.reply(trace.send_event(receipt)).is_some_and(|reply| !reply.is_success())
+        });
+        self.explanation.evidence.extend(rejection.and_then(|receipt| handling(trace, receipt)));
+    }
+}
+
+/// The save that wrote a server's latest snapshot before index `end`. The server is that of `last`, or else the first.
+fn last_snapshot(trace: &Trace, end: usize, last: Option<usize>) -> Option<usize> {
+    let node = last.map_or(1, |event| trace.events[event].node.max(1));
+    let saves = (0..end).rev().filter_map(|event| match &trace.events[event].deed {
+        EventKind::Saved(saved) if trace.events[event].node == node => Some((event, saved.covered.index)),
+        _ => None,
+    });
+    saves.max_by_key(|&(_, covered)| covered).map(|(event, _)| event)
+}
