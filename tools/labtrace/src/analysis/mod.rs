@@ -72,6 +72,27 @@ pub struct Analysis {
     pub focus: Option<Position>,
 }
 
+/// What the threads of the suspected `nodes` did, if the symptom calls for that.
+fn thread_section(trace: &Trace, question: Question<'_>, nodes: &[usize]) -> Option<Section> {
+    match question.symptom {
+        Symptom::Other => None,
+        Symptom::Timeout => Some(threads::waiting_threads(trace, question, nodes)),
+        Symptom::Latency => latency::slow_operation(trace, question)
+            .or_else(|| Some(threads::waiting_threads(trace, question, nodes))),
+        Symptom::Misorder => threads::delivering_threads(trace, question, nodes[0]),
+    }
+}
+
+/// The code of a slow operation's longest wait.
+fn longest_wait(
+    trace: &Trace,
+    question: Question<'_>,
+    threads: Option<&Section>,
+) -> Option<evidence::Evidence> {
+    let wait = threads.filter(|section| section.kind == SectionKind::Time)?.rows.first()?.source()?;
+    evidence::delay(trace, question, &wait.location)
+}
+
 /// Runs every analysis that applies to a failure.
 pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     let Question { group, moment, timeline, .. } = question;
@@ -86,13 +107,7 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     };
     let indices = |events: &[(usize, String)]| Vec::from_iter(events.iter().map(|(index, _)| *index));
     let nodes = suspects(trace, question, &if events.is_empty() { chain.clone() } else { indices(&events) });
-    let threads = match question.symptom {
-        Symptom::Other => None,
-        Symptom::Timeout => Some(threads::waiting_threads(trace, question, &nodes)),
-        Symptom::Latency => latency::slow_operation(trace, question)
-            .or_else(|| Some(threads::waiting_threads(trace, question, &nodes))),
-        Symptom::Misorder => threads::delivering_threads(trace, question, nodes[0]),
-    };
+    let threads = thread_section(trace, question, &nodes);
     let mut service = service::explain(trace, question, nodes[0]);
     let (life, copy) =
         service.as_mut().map_or((None, None), |service| (service.life.take(), service.copy.take()));
@@ -122,15 +137,10 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     let is_raft_relevant = !question.is_above_raft() || question.symptom == Symptom::Timeout;
     let tabulated = group.or((!trace.has_groups()).then_some(cluster)).filter(|_| is_raft_relevant);
     let last_reply = stuck.as_ref().and_then(|stuck| stuck.last_reply);
-    let longest_wait = threads
-        .as_ref()
-        .filter(|section| section.kind == SectionKind::Time)
-        .and_then(|time| time.rows.first()?.source());
-    let direct = || match longest_wait.and_then(|wait| evidence::delay(trace, question, &wait.location)) {
-        Some(delay) => vec![delay],
-        None => {
-            evidence::direct(trace, question, &nodes, offending_output(trace, question, &chain), last_reply)
-        }
+    let direct = || {
+        let output = offending_output(trace, question, &chain);
+        longest_wait(trace, question, threads.as_ref())
+            .map_or_else(|| evidence::direct(trace, question, &nodes, output, last_reply), |wait| vec![wait])
     };
     let evidence =
         evidence::complete(trace, question, service.map_or_else(direct, |service| service.evidence));

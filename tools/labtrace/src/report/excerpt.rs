@@ -57,12 +57,12 @@ impl Excerpt {
             lines.partition_point(|line| line < self.statement.start()),
             lines.partition_point(|line| line <= self.statement.end()),
         );
-        let (mut shown, mut used) = (BTreeMap::new(), 0);
+        let (mut shown, mut used, after) = (BTreeMap::new(), 0, ROWS_AFTER.min(lines.len() - end));
         for (group, height) in [
             (lines[first..end].to_vec(), height),
             (
                 lines[..first].iter().rev().copied().collect(),
-                lead.min(height).saturating_sub(ROWS_AFTER.min(lines.len() - end)),
+                lead.saturating_sub(after.min(1)).min(height.saturating_sub(after)),
             ),
             (lines[end..].to_vec(), height),
         ] {

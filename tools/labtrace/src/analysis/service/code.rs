@@ -201,7 +201,12 @@ pub(super) fn reply(trace: &Trace, event: usize) -> Option<Position> {
     if let Some(sent) = sent.filter(|&sent| is_services(trace, step(trace, sent))) {
         return Some(sent);
     }
-    let steps = own_steps(trace, origin.activation?);
+    handler_decision(trace, event)
+}
+
+/// The last decision of the handler that has sent a reply.
+pub(super) fn handler_decision(trace: &Trace, event: usize) -> Option<Position> {
+    let steps = own_steps(trace, trace.origin(event).activation?);
     last_condition(trace, &steps)
         .or_else(|| steps.iter().max_by_key(|(_, step)| depth(step)).map(|deepest| deepest.0))
 }

@@ -7,6 +7,7 @@ use super::{Case, code, copies};
 
 use crate::analysis::positions::{Position, step, step_of_event};
 use crate::describe::seconds;
+use crate::execution::WaitKind;
 use crate::requests::{Action, Reply, Request};
 
 use crate::variables::{Update, Write, abridged};
@@ -78,7 +79,13 @@ impl<'a> Case<'a> {
             (Reply::Value(value), Some(stored), Some(entry)) if **value != *stored => {
                 title += &format!(", although it stored {}", abridged(&(observed.watched_text)(&stored), 24));
                 let is_computed_by_applier = trace.index_of(trace.origin(event).cause) == Some(entry.event);
+                // A handler that stalled may have read a later state itself.
+                let has_stalled = trace
+                    .execution
+                    .waits_of(trace.origin(event).wait)
+                    .any(|wait| wait.kind == WaitKind::Stall);
                 position = match is_computed_by_applier {
+                    true if has_stalled => code::handler_decision(trace, event),
                     true => code::decision(self.replicas, entry),
                     false => code::read(trace, event, &(observed.watched_text)(value))
                         .or_else(|| step_of_event(trace, event)),

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::replicas::Input;
 use super::{Case, code};
 use crate::analysis::evidence::waiting_thread;
 use crate::analysis::focus::exchange;
@@ -67,10 +68,11 @@ impl Case<'_> {
                 replies.first().and_then(|&reply| code::reply(trace, reply)),
             ),
             _ if trace.events[recent[0]].at + LONG <= self.question.moment.at => return None,
-            _ => self.show(
-                format!("that {} keeps repeating; one round", trace.names[node]),
-                code::retry_loop(trace, recent[0]),
-            ),
+            _ => match code::retry_loop(trace, recent[0]) {
+                // Its requests succeed, so it is waiting for something else.
+                None if is_served => return None,
+                round => self.show(format!("that {} keeps repeating; one round", trace.names[node]), round),
+            },
         }
         Some(())
     }
@@ -79,6 +81,14 @@ impl Case<'_> {
     fn blame_server(&mut self, replies: &[usize], has_tried_one: bool) -> bool {
         let (trace, replicas) = (self.trace, self.replicas);
         if let Some(&rejection) = replies.iter().find(|&&reply| trace.reply(reply) == Some(&Reply::NotHere)) {
+            if replicas.before(rejection).is_some_and(|last| last.input == Input::Start) {
+                let title = format!(
+                    "with which {} replied NotHere, without having applied any entry since its start",
+                    self.name(rejection)
+                );
+                self.show(title, code::reply(trace, rejection));
+                return true;
+            }
             let Some(observed) = self.observe(rejection) else { return false };
             let fault = observed.fault().filter(|fault| fault.is_origin() || self.question.is_scripted);
             return fault.map(|fault| self.damage(&observed, fault)).is_some();
@@ -146,7 +156,7 @@ impl Case<'_> {
     }
 
     /// The entry behind `reply` is not committed, or waits behind others. Shows how far the applier is, and where it
-    /// sleeps.
+    /// sleeps or has exited.
     fn backlog(&mut self, reply: usize) {
         let (trace, execution) = (self.trace, &self.trace.execution);
         let Some(last) = self.replicas.before(reply) else { return };

@@ -1,0 +1,86 @@
+//! Records the requests of a trace, and looks them up by event.
+
+use std::time::Duration;
+
+use super::{Reply, Request, RequestId, Requests, SentRequest, ServiceMessage};
+use crate::event::Direction;
+use crate::trace::{Trace, Writer};
+
+/// A client that has retried a request for this long is stuck.
+const STUCK_AFTER: Duration = Duration::from_secs(20);
+
+#[doc(hidden)]
+impl Writer {
+    /// Records the meaning of the message that the last event has sent.
+    pub fn decoded(&mut self, decoded: ServiceMessage) {
+        let serial = self.added() - 1;
+        let Trace { events, requests: Requests { list, ids, by_call, replies }, .. } = &mut self.trace;
+        let Some((event, message)) = events.last().and_then(|event| Some((event, event.message()?))) else {
+            return;
+        };
+        match decoded {
+            ServiceMessage::Request(request) => {
+                let id = *ids.entry((event.text.clone(), request)).or_insert_with_key(|(text, request)| {
+                    list.push(SentRequest {
+                        request: request.clone(),
+                        text: text.clone(),
+                        client: event.node,
+                        first_sent: event.at,
+                        last_sent: event.at,
+                        sends: 0,
+                        has_reply: false,
+                        is_served: false,
+                    });
+                    list.len() - 1
+                });
+                (list[id].last_sent, list[id].sends) = (event.at, list[id].sends + 1);
+                by_call.insert(message.call, id);
+            }
+            ServiceMessage::Reply(reply) => {
+                if let Some(&id) = by_call.get(&message.call) {
+                    list[id].has_reply = true;
+                    list[id].is_served |= reply.is_success();
+                    replies.insert(serial, reply);
+                }
+            }
+        }
+    }
+}
+
+impl Trace {
+    /// The request that the message of an event carries, or replies to.
+    pub(crate) fn request_id(&self, event: usize) -> Option<RequestId> {
+        self.requests.by_call.get(&self.events[self.send_event(event)].message()?.call).copied()
+    }
+
+    pub(crate) fn request(&self, id: RequestId) -> &Request {
+        &self.requests.list[id].request
+    }
+
+    /// The request that an event sends.
+    pub(crate) fn sent_request(&self, event: usize) -> Option<RequestId> {
+        self.events[event].message().filter(|message| message.way == Direction::Request)?;
+        self.request_id(event)
+    }
+
+    /// The reply that an event sends.
+    pub(crate) fn reply(&self, event: usize) -> Option<&Reply> {
+        self.requests.replies.get(&self.sources.get(event)?.serial)
+    }
+
+    /// Describes the oldest request that a client is still retrying in vain at time `at`, and makes that client the
+    /// subject of the report.
+    #[doc(hidden)]
+    pub fn involve_stuck_client(&mut self, at: Duration) -> Option<String> {
+        let SentRequest { text, client, first_sent, sends, .. } = self.requests.list.iter().find(|sent| {
+            // A test may be dropping the other requests on purpose.
+            sent.has_reply
+                && !sent.is_served
+                && sent.first_sent + STUCK_AFTER <= sent.last_sent
+                && at <= sent.last_sent + STUCK_AFTER / 4
+        })?;
+        self.involved.nodes = vec![*client];
+        let (name, span) = (&self.names[*client], (at - *first_sent).as_secs());
+        Some(format!("{name} has sent {text} {sends} times in {span} s, without success."))
+    }
+}

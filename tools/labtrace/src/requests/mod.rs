@@ -1,0 +1,99 @@
+//! What the messages between clients and services mean. A lab decodes them, so that no analysis reads their text.
+
+mod index;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::event::Bytes;
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Action {
+    Get,
+    Put(String),
+    Append(String),
+    Swap {
+        expected: String,
+        new: String,
+    },
+    /// Each migration step has its configuration number.
+    Freeze(u64),
+    Install(u64, Bytes),
+    Delete(u64),
+    /// Any step of two-phase commit.
+    Transaction,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Request {
+    pub action: Action,
+    pub key: Option<String>,
+    pub shard: Option<usize>,
+    /// The client ID and the sequence number.
+    pub session: Option<(u64, u64)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Reply {
+    WrongLeader,
+    NotHere,
+    Value(String),
+    ShardData(Bytes),
+    /// Any other success.
+    Ok,
+}
+
+#[derive(Clone, Debug)]
+pub enum ServiceMessage {
+    Request(Request),
+    Reply(Reply),
+}
+
+/// Identifies a request, with all its retries and duplicates. IDs are in order of the first send.
+pub(crate) type RequestId = usize;
+
+#[derive(Clone, Debug)]
+pub(crate) struct SentRequest {
+    pub(crate) request: Request,
+    pub(crate) text: Box<str>,
+    pub(crate) client: usize,
+    first_sent: Duration,
+    last_sent: Duration,
+    sends: usize,
+    has_reply: bool,
+    is_served: bool,
+}
+
+/// All requests since the start of a run, even if their events have been dropped.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Requests {
+    pub(crate) list: Vec<SentRequest>,
+    ids: BTreeMap<(Box<str>, Request), RequestId>,
+    by_call: BTreeMap<u64, RequestId>,
+    /// By the serial number of the send event.
+    replies: BTreeMap<usize, Reply>,
+}
+
+impl Action {
+    /// The value that it may write.
+    pub(crate) fn written(&self) -> Option<&str> {
+        match self {
+            Action::Put(value) | Action::Append(value) | Action::Swap { new: value, .. } => Some(value),
+            _ => None,
+        }
+    }
+
+    /// The configuration number, if this is a migration step.
+    pub(crate) fn configuration(&self) -> Option<u64> {
+        match self {
+            Action::Freeze(number) | Action::Install(number, _) | Action::Delete(number) => Some(*number),
+            _ => None,
+        }
+    }
+}
+
+impl Reply {
+    pub(crate) fn is_success(&self) -> bool {
+        !matches!(self, Reply::WrongLeader | Reply::NotHere)
+    }
+}
