@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::hash::{BuildHasher, RandomState};
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Write};
 use std::path::{Component, Path, PathBuf};
 
 use crate::error::Error;
@@ -87,6 +87,7 @@ fn rename_to_backup(path: &Path) -> io::Result<()> {
 }
 
 /// Writes a temporary file next to `file`, creating its folder if necessary, and calls `publish` to move it into place.
+/// It has the mode of the file that it replaces.
 ///
 /// # Errors
 ///
@@ -101,7 +102,14 @@ pub fn write_atomically(
     let random = RandomState::new().hash_one(std::process::id());
     let draft = file.with_file_name(format!(".{name}.lab-{random:016x}"));
     let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
-    let written = folder.map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(&draft, content));
+    let written = folder.map_or(Ok(()), fs::create_dir_all).and_then(|()| {
+        let mut new = fs::File::create(&draft)?;
+        // The mode comes first, because the content may be private. Not every file system has modes.
+        if let Some(old) = fs::metadata(file).ok().filter(|old| old.is_file() && cfg!(unix)) {
+            let _ = new.set_permissions(old.permissions());
+        }
+        new.write_all(content)
+    });
     // The temporary file may never have been created.
     written.and_then(|()| publish(&draft)).inspect_err(|_| _ = fs::remove_file(&draft))
 }
@@ -123,4 +131,22 @@ pub fn resolved(path: &Path) -> io::Result<PathBuf> {
         }
     }
     Ok(real)
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+
+    #[test]
+    fn a_replaced_file_keeps_its_mode() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("run.svg");
+        write(&file, Kind::Diagram, b"old").unwrap();
+        fs::set_permissions(&file, PermissionsExt::from_mode(0o600)).unwrap();
+        write(&file, Kind::Diagram, b"new").unwrap();
+        assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+        assert!(fs::read(file).unwrap().starts_with(b"new"));
+    }
 }

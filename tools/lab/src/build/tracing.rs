@@ -81,7 +81,7 @@ pub(super) fn build<'a>(
 
 /// The packages of the `labs` that can be traced.
 pub(super) fn packages<'a>(kit: &Kit, code: Code, labs: impl IntoIterator<Item = &'a Lab>) -> Vec<&'a str> {
-    let is_traced = |lab: &&Lab| kit.traces_code() && code.given_for(lab).is_none() && has_feature(kit, lab);
+    let is_traced = |lab: &&Lab| code.given_for(lab).is_none() && has_feature(kit, lab);
     let packages = labs.into_iter().filter(is_traced).map(|lab| lab.package.as_str());
     BTreeSet::from_iter(packages).into_iter().collect()
 }

@@ -66,7 +66,7 @@ fn install(kit: &Kit, root: &Path) -> Result<(), Error> {
     ));
     let mut cargo = kit.cargo();
     // Building in the kit's target folder would lock it, and block `cargo lab test`.
-    cargo.env_remove("CARGO_TARGET_DIR");
+    cargo.env_remove("CARGO_TARGET_DIR").env_remove("CARGO_BUILD_BUILD_DIR");
     cargo.args(["install", "mdbook", "--locked", "--version", MDBOOK_VERSION, "--root"]).arg(root);
     // Optimizations, the web server and the file watcher would only lengthen the wait.
     cargo.args(["--debug", "--no-default-features", "--features", "search"]);

@@ -17,6 +17,7 @@ use crate::error::Error;
 use crate::exit::PASSED;
 use crate::kit::{Code, Kit, ungraded};
 use crate::run::runner;
+use crate::students::SourceFile;
 use crate::terminal::{self, put};
 use crate::{build, show, students};
 
@@ -133,9 +134,17 @@ fn run(arguments: &Arguments) -> Result<u8, Error> {
         "never" => ColorChoice::Never.write_global(),
         _ => {}
     }
-    let format = if arguments.format == "json" { Format::Libtest } else { Format::Text(show::Reports::Few) };
+    let format = if arguments.format == "json" { Format::Libtest } else { Format::text() };
     let catalog = students::catalog()?;
-    let tests = arguments.select(catalog)?;
+    let own = || {
+        unit_test_command(
+            &Kit::find().ok()?.files_of(&students::modules().collect()).ok()?,
+            &arguments.filters,
+        )
+    };
+    let advice = own().map(|command| format!("your own unit tests run with: {command}"));
+    let tests = arguments.select(catalog).map_err(|unknown| advice.clone().map_or(unknown, Error::Usage))?;
+    advice.iter().for_each(|advice| terminal::say(format_args!("note: {advice}")));
     if arguments.list {
         terminal::exit_on_closed_pipe_with(PASSED);
         put(match format {
@@ -148,13 +157,26 @@ fn run(arguments: &Arguments) -> Result<u8, Error> {
     let chosen = SeedRange::from_environment().map_err(Error::Usage)?;
     let seeds = |test: &Test| chosen.unwrap_or(SeedRange { first: 1, last: test.seeds });
     super::watch_for_interrupts()?;
-    // Cargo has just compiled the plain code. Tracing it would take a second build after every edit.
-    let kit = Kit::find()?.without_tracing();
+    let kit = Kit::find()?;
     match (&tests[..], env::var("NEXTEST_RUN_ID")) {
         ([], _) => Err(Error::Usage("no test is selected, so nothing was graded".into())),
         ([test], Ok(run_id)) => run_for_nextest(catalog, &kit, test, seeds(test), &run_id),
         _ => grade_and_save(catalog, &kit, &tests, seeds, Code::STUDENT, format, max_parallel),
     }
+}
+
+/// The command for the student's own unit tests that one of `filters` matches. Cargo runs them only for a named
+/// package.
+fn unit_test_command(files: &[SourceFile], filters: &[String]) -> Option<String> {
+    files.iter().find_map(|SourceFile { path, text }| {
+        let names =
+            || text.split("#[test]").skip(1).filter_map(|rest| rest.split_once("fn ")?.1.split('(').next());
+        let is_match = |filter: &&String| {
+            let last = filter.rsplit("::").next().unwrap_or_default();
+            names().any(|name| name.contains(last) || text.contains(&format!("mod {last} ")))
+        };
+        Some(format!("cargo test -p {} {}", path.split('/').next()?, filters.iter().find(is_match)?))
+    })
 }
 
 /// Runs one test and prints its report. The grade is not saved, because nextest runs many such processes at once.
@@ -259,6 +281,20 @@ mod tests {
         for line in ["2x", "2a 2x", "--exact vote_table"] {
             let error = selected(&catalog, line).unwrap_err();
             assert!(error.starts_with("there is no stage or test called"), "{line}: {error}");
+        }
+    }
+
+    #[test]
+    fn a_filter_for_a_students_unit_test_gets_its_command() {
+        let text = "fn vote() {}\nmod tests {\n#[test]\n#[should_panic]\nfn my_log_is_cut() {}\n}".into();
+        let files = [SourceFile { path: "labkv/src/server.rs".into(), text }];
+        for (filter, is_own) in
+            [("my_log", true), ("server::tests::my_log_is_cut", true), ("tests", true), ("vote", false)]
+        {
+            assert_eq!(
+                unit_test_command(&files, &[filter.into()]),
+                is_own.then(|| format!("cargo test -p labkv {filter}"))
+            );
         }
     }
 }

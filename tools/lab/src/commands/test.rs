@@ -84,8 +84,7 @@ pub fn test_with(
     let format = match (arguments.json, options.all_reports) {
         (true, _) => Format::Json,
         (_, true) => Format::Text(Reports::All),
-        _ if terminal::size().is_some() => Format::Text(Reports::One),
-        _ => Format::Text(Reports::Few),
+        _ => Format::text(),
     };
     grade_and_save(catalog, kit, tests, seeds, code, format, None)
 }
@@ -98,6 +97,12 @@ pub(super) enum Format {
     Json,
     /// Libtest's JSON events. The score goes to standard error.
     Libtest,
+}
+
+impl Format {
+    pub(super) fn text() -> Format {
+        Format::Text(if terminal::size().is_some() { Reports::One } else { Reports::Few })
+    }
 }
 
 /// The part of [`test()`] that `cargo test` shares.

@@ -4,6 +4,8 @@ pub mod answers;
 mod backups;
 pub(crate) mod chapters;
 pub(crate) mod checksums;
+#[doc(hidden)]
+pub mod executables;
 pub mod identity;
 mod plan;
 pub mod pristine;
@@ -135,8 +137,6 @@ pub struct Kit {
     sandbox: Option<Sandbox>,
     /// Cargo configuration overrides, as `KEY=VALUE`.
     cargo_config: Vec<String>,
-    /// True if its builds leave `#[labrpc::traced]` off.
-    is_plain: bool,
 }
 
 /// The kit's hints, which are parsed on first use.
@@ -146,15 +146,6 @@ pub(crate) fn hints() -> Result<&'static Hints, Error> {
 }
 
 impl Kit {
-    /// The same kit, whose builds share their artifacts with those of plain `cargo test`.
-    pub(crate) fn without_tracing(self) -> Kit {
-        Kit { is_plain: true, ..self }
-    }
-
-    pub(crate) fn traces_code(&self) -> bool {
-        !self.is_plain
-    }
-
     /// Finds the kit that contains the current folder.
     ///
     /// # Errors
@@ -175,7 +166,7 @@ impl Kit {
     /// The kit at `root`. Each copy needs its own target folder: cargo names its output after a package's path *within*
     /// the workspace, so copies that share a target folder would overwrite each other's files.
     pub fn at(root: PathBuf, target: PathBuf) -> Kit {
-        Kit { root, target, sandbox: None, cargo_config: Vec::new(), is_plain: false }
+        Kit { root, target, sandbox: None, cargo_config: Vec::new() }
     }
 
     /// Returns the kit, configured to build and run its code in `sandbox`.
@@ -278,6 +269,8 @@ impl Kit {
     pub fn cargo(&self) -> Command {
         let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
         cargo.current_dir(&self.root).env("CARGO_TARGET_DIR", &self.target);
+        // A user's settings could make copies of the kit share their artifacts, or colour the lines that are parsed.
+        cargo.env("CARGO_BUILD_BUILD_DIR", &self.target).env("CARGO_TERM_COLOR", "never");
         cargo.args(self.cargo_config.iter().flat_map(|setting| ["--config", setting]));
         cargo
     }

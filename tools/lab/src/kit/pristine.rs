@@ -14,7 +14,7 @@ use crate::error::Error;
 use crate::kit::identity::Identity;
 use crate::kit::plan::Plan;
 use crate::kit::succession::{CATALOG, objections, removed_tests};
-use crate::kit::{Kit, answers, backups, checksums};
+use crate::kit::{Kit, answers, backups, checksums, executables};
 pub use crate::os::archive::Files;
 use crate::os::archive::{SIZE_MAX, read_file, stays_inside, tar, untar};
 use crate::terminal::{self, fitted, put};
@@ -103,6 +103,7 @@ pub(crate) fn restore(kit: &Kit) -> Result<(), Error> {
     let writes = Vec::from_iter(restored.iter().map(|path| (*path, Some(original[*path].as_slice()))));
     let edited = Vec::from_iter(restored.iter().copied().filter(|path| kit.root().join(path).is_file()));
     let backup = backups::apply(kit.root(), &writes, &edited)?;
+    executables::apply(kit.root(), &original, &original)?;
     restored.iter().for_each(|path| put(format_args!("restored {path}\n")));
     for path in added {
         put(format_args!("{path} is not part of the kit; delete it if you do not need it\n"));
@@ -149,6 +150,7 @@ pub fn update(kit: &Kit, new: &Files, copy: &[u8], force: bool) -> Result<(), Er
     // Without a checksum file in it, the archive may be someone's own.
     plan.discarded.extend((!old.contains_key(checksums::LIST)).then_some(ORIGINAL));
     let backup = backups::apply(kit.root(), &changes, &plan.discarded)?;
+    executables::apply(kit.root(), &old, new)?;
     match plan.written.len() + plan.removed.len() {
         0 => put("the kit is up to date\n"),
         1 => put("1 file of the kit was updated\n"),

@@ -35,10 +35,22 @@ pub struct Entry {
 ///
 /// If a path escapes the archive.
 pub fn tar(files: &Files) -> Vec<u8> {
+    tar_with_modes(files, |_| false)
+}
+
+/// The mode of a file in an archive.
+#[doc(hidden)]
+pub fn mode(is_executable: bool) -> u32 {
+    if is_executable { 0o755 } else { 0o644 }
+}
+
+/// Like [`tar()`], but some files are executable.
+#[doc(hidden)]
+pub fn tar_with_modes(files: &Files, is_executable: impl Fn(&str) -> bool) -> Vec<u8> {
     let mut archive = tar::Builder::new(Vec::new());
     for (path, content) in files {
         let mut header = tar::Header::new_gnu();
-        header.set_mode(0o644);
+        header.set_mode(mode(is_executable(path)));
         header.set_size(content.len() as u64);
         archive
             .append_data(&mut header, path, content.as_slice())

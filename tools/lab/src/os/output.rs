@@ -11,6 +11,7 @@ use flate2::read::GzDecoder;
 use laboutput::Kind;
 
 use crate::error::Error;
+use crate::os::archive::{SIZE_MAX, read_file};
 
 /// The extensions of source files, manifests and chapters.
 const SOURCES: [&str; 4] = ["rs", "toml", "lock", "md"];
@@ -36,6 +37,8 @@ pub enum Output {
     Page,
     /// A diagram or a chart in SVG.
     Diagram,
+    /// The archive of a class's feedback.
+    Feedback,
 }
 
 impl Output {
@@ -88,6 +91,7 @@ impl Output {
             Output::Trace => Kind::Trace,
             Output::Page => Kind::Page,
             Output::Diagram => Kind::Diagram,
+            Output::Feedback => Kind::Feedback,
         };
         Ok(laboutput::write(file, kind, content.as_ref())?)
     }
@@ -115,11 +119,15 @@ impl Output {
         }
         // The kit's archives have no entries for folders, and their first path is at a fixed offset.
         let is_tar = bytes.get(257..262) == Some(b"ustar");
-        let first_path = if is_tar { &bytes[..] } else { bytes.strip_prefix(b"PK\x03\x04")?.get(26..)? };
-        if first_path.starts_with(b"raftlab/.cargo/config.toml") {
+        let first_path = if is_tar { &bytes[..] } else { bytes.strip_prefix(b"PK")?.get(28..)? };
+        if first_path.starts_with(b"raftlab/.") {
             return Some(Output::Kit);
         }
-        let mut archive = tar::Archive::new(GzDecoder::new(open()?).take(super::archive::SIZE_MAX));
+        // Only its signature tells an archive of feedback from the download that it is named after.
+        if !is_tar {
+            return Kind::Feedback.is_named_in(&read_file(file, SIZE_MAX).ok()?).then_some(Output::Feedback);
+        }
+        let mut archive = tar::Archive::new(GzDecoder::new(open()?).take(SIZE_MAX));
         let mut entries = archive.entries().ok()?.map_while(Result::ok);
         entries.any(|entry| *entry.path_bytes() == *MANIFEST.as_bytes()).then_some(Output::Submission)
     }

@@ -20,8 +20,6 @@ pub struct Binaries {
     pub(crate) unbuilt: BTreeMap<String, String>,
     /// The packages that compile only without `#[labrpc::traced]`.
     pub(crate) untraced: Vec<String>,
-    /// True if the attribute was not turned on at all.
-    pub(crate) is_plain: bool,
     /// True if no student's code is under test, so that reports may show the staff's.
     pub(crate) is_staffs: bool,
     /// For each lab, the hash of the files that its binaries must have been built from.
@@ -63,6 +61,8 @@ impl Binaries {
     pub fn copied_to(mut self, folder: &Path) -> Result<Binaries, Error> {
         for (stage, program) in &mut self.programs {
             let copy = folder.join(stage).with_extension(EXE_EXTENSION);
+            // macOS kills a program whose file has been overwritten in place.
+            let _ = fs::remove_file(&copy);
             let copied = fs::create_dir_all(folder).and_then(|()| fs::copy(&program, &copy));
             copied.map_err(|error| Error::file("copy", program, &error))?;
             *program = copy;
@@ -78,9 +78,6 @@ impl Binaries {
 
     /// What a test's report lacks because of how these were built.
     pub(crate) fn limitations(&self, test: &Test) -> Vec<String> {
-        if self.is_plain {
-            return vec!["`cargo test` records no values or call stacks; the commands below do".into()];
-        }
         let packages = up_to_lab(test.lab()).into_iter().map(|lab| &lab.package);
         packages
             .filter(|package| self.untraced.contains(package))

@@ -167,11 +167,10 @@ impl Grades {
         self.0.iter().map(Grade::max_points).sum()
     }
 
-    /// Saves the trace of each failed test for `cargo lab play`. A run that killed its process, or whose code was
-    /// not traced, is rerun on demand.
+    /// Saves the trace of each failed test for `cargo lab play`. A run that killed its process is rerun on demand.
     pub(crate) fn keep_traces(&self, kit: &Kit) -> Result<(), Error> {
         let mut failed = self.0.iter().filter(|grade| grade.class().is_some());
-        failed.try_for_each(|grade| match grade.trace().filter(|_| kit.traces_code()) {
+        failed.try_for_each(|grade| match grade.trace() {
             Some(trace) => traces::keep(kit, &grade.test, trace),
             None => traces::forget(kit, &grade.test),
         })
