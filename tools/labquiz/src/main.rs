@@ -9,7 +9,7 @@ use std::process::ExitCode;
 use clap::Parser;
 use lab::commands::{self, QuizArguments};
 use lab::exit::{FAILED, PASSED};
-use lab::kit::{Code, Kit, pristine};
+use lab::kit::{Code, Kit};
 use lab::terminal::progress::Progress;
 use lab::terminal::{interrupt, put, read_line, say, width};
 use lab::{Error, students};
@@ -38,8 +38,7 @@ fn run(arguments: &QuizArguments) -> Result<u8, Error> {
     put(screens::introduction(seed, width()));
 
     let progress = Progress::new("copying your code");
-    let tree = WorkTree::of(&kit, &[pristine::ORIGINAL.into()])?;
-    tree.seed_from(&kit)?;
+    let tree = WorkTree::of_sources(&kit)?;
     drop(progress);
     let (files, tests) = (Overlay::default(), catalog.tests.iter().collect());
     let solution = Solution { catalog, tree: &tree, kit: tree.kit(), code: Code::STUDENT, files, tests };

@@ -6,6 +6,8 @@
 //! in which case its modification time is set to now. Cargo therefore rebuilds exactly what has changed, regardless
 //! of a submitted file's timestamp.
 
+mod read;
+mod seed;
 mod walk;
 
 use std::collections::BTreeMap;
@@ -20,10 +22,12 @@ use lab::kit::Kit;
 use lab::terminal::interrupt;
 use labgrading::bytes_hash;
 
+pub use self::read::read_kit;
+use self::read::read_sources;
+use self::seed::copy_with_time;
+#[doc(hidden)]
+pub use self::seed::{Builds, seed};
 pub use self::walk::{below, readable};
-
-/// Folders under the kit's root that are not part of the kit.
-const NOT_COPIED: [&str; 3] = ["target", ".git", ".raftlab"];
 
 /// How often a waiting process checks whether the work tree is free.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -78,10 +82,31 @@ impl WorkTree {
     ///
     /// If the kit cannot be read, or if the user interrupts the wait.
     pub fn of(kit: &Kit, without: &[PathBuf]) -> Result<WorkTree, Error> {
+        WorkTree::open(kit, || read_kit(kit, without))
+    }
+
+    /// Like [`WorkTree::of`], for a student's own kit. It has only the files that a build may need, and follows links.
+    ///
+    /// # Errors
+    ///
+    /// As for [`WorkTree::of`].
+    pub fn of_sources(kit: &Kit) -> Result<WorkTree, Error> {
+        WorkTree::open(kit, || read_sources(kit))
+    }
+
+    fn open(
+        kit: &Kit,
+        read: impl FnOnce() -> Result<BTreeMap<PathBuf, Vec<u8>>, Error>,
+    ) -> Result<WorkTree, Error> {
         let folder = kit.target().join("lab");
         let lock = lock(&folder)?;
-        let original = read_kit(kit, without)?;
-        Ok(WorkTree { original, copy: Kit::at(WorkTree::root(kit), folder.join("target")), _lock: lock })
+        let tree = WorkTree {
+            original: read()?,
+            copy: Kit::at(WorkTree::root(kit), folder.join("target")),
+            _lock: lock,
+        };
+        tree.seed_from(kit)?;
+        Ok(tree)
     }
 
     /// The root of `kit`'s work tree, which has the code that was last built there.
@@ -96,8 +121,8 @@ impl WorkTree {
         if !folder.exists() {
             // An interrupted copy must not be mistaken for a complete one.
             let draft = folder.with_extension("partial");
-            copy_with_times(self.copy.root(), &draft.join("work"), |_| true)?;
-            copy_with_times(self.copy.target(), &draft.join("target"), |_| true)?;
+            copy_with_times(self.copy.root(), &draft.join("work"))?;
+            copy_with_times(self.copy.target(), &draft.join("target"))?;
             fs::rename(&draft, &folder).map_err(|error| Error::file("create", &folder, &error))?;
         }
         let copy = Kit::at(folder.join("work"), folder.join("target"));
@@ -106,17 +131,13 @@ impl WorkTree {
 
     /// If nothing has been built in this tree yet, copies the libraries that `kit` has built, which saves minutes.
     pub fn seed_from(&self, kit: &Kit) -> Result<(), Error> {
-        let built = kit.target().join("debug");
-        if self.copy.target().exists() || !built.is_dir() {
-            return Ok(());
+        if !self.copy.target().exists() {
+            self.lay_over(&Overlay::default())?;
+            seed(kit, &self.copy, Builds::Tests, |path| {
+                fs::read(kit.root().join(path)).ok().as_ref() == self.original.get(path)
+            });
         }
-        for path in self.original.keys() {
-            copy_with_time(&kit.root().join(path), &self.copy.root().join(path))?;
-        }
-        let draft = self.copy.target().with_extension("partial");
-        copy_with_times(&built, &draft.join("debug"), is_reusable)?;
-        fs::rename(&draft, self.copy.target())
-            .map_err(|error| Error::file("create", self.copy.target(), &error))
+        Ok(())
     }
 
     /// The kit's own files, keyed by relative path.
@@ -169,50 +190,16 @@ impl WorkTree {
     }
 }
 
-/// Reads a kit's files, keyed by relative path, except the files and folders in `without`.
-pub fn read_kit(kit: &Kit, without: &[PathBuf]) -> Result<BTreeMap<PathBuf, Vec<u8>>, Error> {
-    let path_in_kit = |path: &Path| path.strip_prefix(kit.root()).expect("it is in the kit").to_owned();
-    let is_part = |path: &Path| {
-        let inside = path_in_kit(path);
-        path != kit.target() && !NOT_COPIED.map(Path::new).contains(&&*inside) && !without.contains(&inside)
-    };
-    let mut files = BTreeMap::new();
-    for entry in below(kit.root()).into_iter().filter_entry(|entry| is_part(entry.path())) {
-        let entry = readable(entry)?;
-        if entry.file_type().is_file() {
-            let path = entry.path();
-            files.insert(
-                path_in_kit(path),
-                fs::read(path).map_err(|error| Error::file("read", path, &error))?,
-            );
-        }
-    }
-    Ok(files)
-}
-
-/// Copies the wanted files of a folder. Skips rustc's incremental caches, which are large and valid only at their
-/// original path.
-fn copy_with_times(from: &Path, to: &Path, is_wanted: impl Fn(&Path) -> bool) -> Result<(), Error> {
+/// Copies a folder. Skips rustc's incremental caches, which are large and valid only at their original path.
+fn copy_with_times(from: &Path, to: &Path) -> Result<(), Error> {
     for entry in below(from).into_iter().filter_entry(|entry| entry.file_name() != "incremental") {
         let entry = readable(entry)?;
-        if entry.file_type().is_file() && is_wanted(entry.path()) {
-            copy_with_time(
-                entry.path(),
-                &to.join(entry.path().strip_prefix(from).expect("it is in the folder")),
-            )?;
+        if entry.file_type().is_file() {
+            let copy = to.join(entry.path().strip_prefix(from).expect("it is in the folder"));
+            copy_with_time(entry.path(), &copy).map_err(|error| Error::file("copy", entry.path(), &error))?;
         }
     }
     Ok(())
-}
-
-/// Copies a file, preserving the modification time that Cargo relies on.
-fn copy_with_time(from: &Path, to: &Path) -> Result<(), Error> {
-    let copy = || {
-        to.parent().map_or(Ok(()), fs::create_dir_all)?;
-        fs::copy(from, to)?;
-        File::options().append(true).open(to)?.set_modified(from.metadata()?.modified()?)
-    };
-    copy().map_err(|error| Error::file("copy", from, &error))
 }
 
 /// The state of all files at one moment.
@@ -280,6 +267,8 @@ fn write_if_different(path: &Path, content: &[u8]) -> Result<(), Error> {
     if let Some(folder) = path.parent() {
         fs::create_dir_all(folder).map_err(|error| Error::file("create", folder, &error))?;
     }
+    // An earlier release may have left a read-only copy.
+    let _ = fs::remove_file(path);
     fs::write(path, content).map_err(|error| Error::file("write", path, &error))
 }
 
@@ -303,20 +292,6 @@ fn remove_unwanted(root: &Path, wanted: &BTreeMap<&Path, &[u8]>) -> Result<(), E
         }
     }
     Ok(())
-}
-
-/// False for programs and object files, which are large and depend on the code that will be overlaid. Their folders
-/// differ between versions of cargo.
-fn is_reusable(file: &Path) -> bool {
-    let name = file.file_name().unwrap_or_default().to_string_lossy().replace('-', "_");
-    let is_program = match file.extension() {
-        Some(extension) => extension == "exe" || extension == "o",
-        #[cfg(unix)]
-        None => file.metadata().is_ok_and(|data| std::os::unix::fs::MetadataExt::mode(&data) & 0o100 != 0),
-        #[cfg(not(unix))]
-        None => false,
-    };
-    !is_program || name.starts_with("build_script_")
 }
 
 #[cfg(test)]

@@ -1,0 +1,219 @@
+//! Seeds the build folder of a copy of the kit with what the original has compiled.
+//!
+//! Only listed packages are copied. None of them depends on a lab or a test, so no solution can reach the copy. Cargo
+//! still decides what is up to date, from the modification times, which are copied too.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use lab::kit::Kit;
+
+use crate::walk::below;
+
+/// The libraries that every test needs, each with its folder.
+const LIBRARIES: [(&str, &str); 8] = [
+    ("harness-core", "tests/harness/core"),
+    ("labcheck", "tools/labcheck"),
+    ("labgrading", "tools/labgrading"),
+    ("laboutput", "tools/laboutput"),
+    ("labrpc", "labrpc"),
+    ("labrpc-macros", "labrpc/macros"),
+    ("labtrace", "tools/labtrace"),
+    ("labtxn", "tools/labtxn"),
+];
+
+const TOOL: (&str, &str) = ("lab", "tools/lab");
+
+/// The files outside their folders that these packages embed.
+const EMBEDDED: [&str; 2] = ["tests/catalog.toml", "handouts/hints.toml"];
+
+/// The packages whose artifacts may hold those files.
+const CATALOG_USERS: [&str; 3] = ["harness-core", "lab", "labgrading"];
+
+/// No file of Cargo's own is this large. Modes cannot identify programs, because on some file systems every file is
+/// executable.
+const PROGRAM_SIZE_MIN: u64 = 64 << 10;
+
+/// What the copy is going to build.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Builds {
+    /// Test programs.
+    Tests,
+    /// Also `cargo lab`.
+    TestsAndTool,
+}
+
+/// Seeds the build folder of `copy`, unless it exists. The sources must be in place. The kit's own packages are left
+/// out unless each of their files `is_equivalent` in both kits.
+///
+/// If anything fails, the folder is not created, and the copy builds from scratch.
+pub fn seed(original: &Kit, copy: &Kit, builds: Builds, is_equivalent: impl Fn(&Path) -> bool) {
+    if copy.target().exists() {
+        return;
+    }
+    let draft = copy.target().with_extension("partial");
+    let own = Vec::from_iter(LIBRARIES.into_iter().chain((builds == Builds::TestsAndTool).then_some(TOOL)));
+    let attempt = || {
+        // Cargo holds this lock while it builds.
+        let lock = File::open(original.target().join("debug/.cargo-lock"))?;
+        let _ = lock.lock();
+        let external = dependencies(&fs::read_to_string(copy.root().join("Cargo.lock"))?, &own);
+        let mut packages =
+            Packages::from_iter(external.into_iter().map(|name| (name, SystemTime::UNIX_EPOCH)));
+        packages.extend(adopt_sources(original, copy, &own, is_equivalent)?);
+        copy_packages(&original.target().join("debug"), &draft.join("debug"), &packages)?;
+        // Cargo writes this only into a folder that it creates itself, and backup tools look for it.
+        let _ = fs::copy(original.target().join("CACHEDIR.TAG"), draft.join("CACHEDIR.TAG"));
+        fs::rename(&draft, copy.target())
+    };
+    if attempt().is_err() {
+        let _ = fs::remove_dir_all(&draft);
+    }
+}
+
+/// The time of each package's latest change. An older artifact may hold code that has been removed since.
+type Packages = BTreeMap<String, SystemTime>;
+
+/// The packages from a registry on which `own` depend, according to a lock file.
+fn dependencies(lock: &str, own: &[(&str, &str)]) -> BTreeSet<String> {
+    let lock = lock.parse::<toml::Table>().unwrap_or_default();
+    let packages = lock.get("package").and_then(toml::Value::as_array).map_or(&[][..], Vec::as_slice);
+    let (mut pending, mut seen) = (Vec::from_iter(own.iter().map(|(name, _)| *name)), BTreeSet::new());
+    let mut external = BTreeSet::new();
+    while let Some(name) = pending.pop() {
+        for package in
+            packages.iter().filter(|package| package.get("name").and_then(toml::Value::as_str) == Some(name))
+        {
+            external.extend(package.get("source").map(|_| name.to_owned()));
+            let needed = package.get("dependencies").and_then(toml::Value::as_array).into_iter().flatten();
+            pending.extend(
+                needed
+                    .filter_map(|entry| entry.as_str()?.split(' ').next())
+                    .filter(|name| seen.insert(*name)),
+            );
+        }
+    }
+    external
+}
+
+/// Gives the sources of `own` the times of their originals, if all are equivalent.
+fn adopt_sources(
+    original: &Kit,
+    copy: &Kit,
+    own: &[(&str, &str)],
+    is_equivalent: impl Fn(&Path) -> bool,
+) -> io::Result<Packages> {
+    let mut sources = Vec::new();
+    for (name, folder) in own {
+        let files = below(&copy.root().join(folder).join("src")).into_iter().flatten();
+        let files = files.filter_map(|file| Some(file.path().strip_prefix(copy.root()).ok()?.to_owned()));
+        let all = files.chain(EMBEDDED.map(PathBuf::from)).chain([Path::new(folder).join("build.rs")]);
+        sources.extend(all.filter(|path| copy.root().join(path).is_file()).map(|path| (*name, path)));
+    }
+    let mut packages = Packages::new();
+    if sources.iter().all(|(_, path)| is_equivalent(path)) {
+        for (name, path) in sources {
+            let time = original.root().join(&path).metadata()?.modified()?;
+            File::options().append(true).open(copy.root().join(&path))?.set_modified(time)?;
+            if !EMBEDDED.map(Path::new).contains(&&*path) || CATALOG_USERS.contains(&name) {
+                packages.entry(name.into()).and_modify(|latest| *latest = time.max(*latest)).or_insert(time);
+            }
+        }
+    }
+    Ok(packages)
+}
+
+/// Copies the libraries and build scripts of `packages` between the folders of two profiles.
+fn copy_packages(from: &Path, to: &Path, packages: &Packages) -> io::Result<()> {
+    // A unit's folders are named PACKAGE-HASH, and its files in `deps` CRATE-HASH. Since Cargo 1.100, all are in
+    // `build/PACKAGE`.
+    let mut units = BTreeMap::new();
+    for folder in [".fingerprint", "build", "deps"] {
+        for entry in fs::read_dir(from.join(folder)).into_iter().flatten() {
+            let path = entry?.path();
+            let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+            let (name, hash) =
+                stem.rsplit_once('-').filter(|(_, hash)| hash.len() == 16).unwrap_or((&stem, ""));
+            let changed = if folder == "deps" { units.get(hash) } else { packages.get(name) };
+            let Some(&changed) = changed else { continue };
+            units.extend((!hash.is_empty()).then(|| (hash.to_owned(), changed)));
+            for file in below(&path).min_depth(0) {
+                let file = file?;
+                let copy = to.join(file.path().strip_prefix(from).expect("it is in the folder"));
+                if file.file_type().is_dir() {
+                    fs::create_dir_all(copy)?;
+                } else if is_reusable(file.path()) && file.metadata()?.modified()? >= changed {
+                    copy_with_time(file.path(), &copy)?;
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
+/// False for programs, object files and the output of `cargo check`.
+fn is_reusable(file: &Path) -> bool {
+    let name = file.file_name().unwrap_or_default().to_string_lossy().replace('-', "_");
+    match file.extension().and_then(|extension| extension.to_str()) {
+        _ if name.starts_with("build_script_") => true,
+        Some("rmeta") => file.with_extension("rlib").exists(),
+        Some(extension) => !["exe", "o", "pdb"].contains(&extension),
+        None => file.metadata().is_ok_and(|file| file.len() < PROGRAM_SIZE_MIN),
+    }
+}
+
+/// Copies a file, preserving the modification time that Cargo relies on.
+pub(crate) fn copy_with_time(from: &Path, to: &Path) -> io::Result<()> {
+    to.parent().map_or(Ok(()), fs::create_dir_all)?;
+    fs::copy(from, to)?;
+    File::options().append(true).open(to)?.set_modified(from.metadata()?.modified()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LOCK: &str = r#"package = [
+        { name = "labrpc", dependencies = ["serde 1.0.0"] },
+        { name = "labraft", dependencies = ["labrpc"] },
+        { name = "serde", source = "registry" },
+        { name = "zip", source = "registry" },
+    ]"#;
+
+    /// The crates that a copy gets, after `prepare` has changed the original.
+    fn seeded(is_equivalent: bool, prepare: impl Fn(&Path)) -> Vec<String> {
+        let folder = tempfile::tempdir().unwrap();
+        let [original, copy] = ["original", "copy"].map(|name| folder.path().join(name)).map(|root| {
+            lab::os::disk::write(&root.join("Cargo.lock"), LOCK).unwrap();
+            lab::os::disk::write(&root.join("labrpc/src/lib.rs"), "").unwrap();
+            Kit::at(root.clone(), root.join("target"))
+        });
+        for (hash, name) in ["labraft", "labrpc", "serde", "zip"].iter().enumerate() {
+            let unit = format!("{name}-{hash:016}");
+            for file in
+                [format!(".fingerprint/{unit}/lib"), format!("deps/lib{unit}.rlib"), ".cargo-lock".into()]
+            {
+                lab::os::disk::write(&original.target().join("debug").join(file), name).unwrap();
+            }
+        }
+        prepare(original.root());
+        seed(&original, &copy, Builds::Tests, |_| is_equivalent);
+        let libraries = below(&copy.target().join("debug/deps")).into_iter().flatten();
+        libraries.map(|file| fs::read_to_string(file.path()).unwrap()).collect()
+    }
+
+    #[test]
+    fn only_current_libraries_without_a_labs_code_are_copied() {
+        assert_eq!(seeded(true, |_| {}), ["labrpc", "serde"]);
+        assert_eq!(seeded(false, |_| {}), ["serde"]);
+        let later = SystemTime::now() + std::time::Duration::from_secs(3600);
+        let edit =
+            |root: &Path| File::create(root.join("labrpc/src/lib.rs")).unwrap().set_modified(later).unwrap();
+        assert_eq!(seeded(true, edit), ["serde"]);
+        assert_eq!(seeded(true, |root| fs::remove_dir_all(root.join("labrpc")).unwrap()), [""; 0]);
+    }
+}
