@@ -7,6 +7,8 @@ pub mod answers;
 mod output;
 mod skeleton;
 pub mod student_kit;
+#[doc(hidden)]
+pub mod tasks;
 
 use lab::Error;
 use lab::students::is_students;

@@ -5,6 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use lab::Error;
+use lab::kit::executables;
 use lab::os::nonce;
 use lab::terminal::interrupt;
 
@@ -53,6 +54,7 @@ pub fn write(place: &Path, files: &Files) -> Result<(), Error> {
         fs::create_dir_all(folder).map_err(|error| Error::file("create", folder, &error))?;
         fs::write(&file, content).map_err(|error| Error::file("write", &file, &error))?;
     }
+    executables::apply(&draft.0, files, files)?;
     if interrupt::requested() {
         return Err(Error::Interrupted("interrupted; nothing was written".into()));
     }

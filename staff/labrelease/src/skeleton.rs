@@ -22,15 +22,18 @@ pub(super) fn given_in(path: &str) -> impl Iterator<Item = &'static str> {
 
 /// The first function in a student's file that has no `todo!`, and may therefore contain an answer.
 pub(super) fn first_written<'a>(path: &str, text: &'a str) -> Option<&'a str> {
+    without_todo(path, text).first().copied()
+}
+
+/// All such functions.
+pub(super) fn without_todo<'a>(path: &str, text: &'a str) -> Vec<&'a str> {
     let code = |line: &&str| !line.trim_start().starts_with("//");
-    let mut written = None;
+    let (mut all, mut written) = (Vec::new(), None);
     for line in text.lines().filter(code) {
         if let Some((before, rest)) = line.split_once("fn ")
             && before.split_whitespace().all(|word| word.starts_with("pub") || word == "const")
         {
-            if written.is_some() {
-                return written;
-            }
+            all.extend(written);
             let is_given_here = given_in(path).any(|start| rest.starts_with(start));
             written = rest.split(['(', '<']).next().filter(|name| !is_given_here && !GIVEN.contains(name));
         }
@@ -38,7 +41,8 @@ pub(super) fn first_written<'a>(path: &str, text: &'a str) -> Option<&'a str> {
             written = None;
         }
     }
-    written
+    all.extend(written);
+    all
 }
 
 #[cfg(test)]

@@ -121,3 +121,27 @@ fn plain_cargo_test_runs_only_the_grader() {
         "`--test raft_2a` needs no `--package`"
     );
 }
+
+/// Students have no reference, so a comment about it would confuse them. A chapter may mention it.
+#[test]
+fn no_comment_mentions_the_reference() {
+    const PHRASES: [&str; 5] = [
+        "the reference",
+        "reference raft",
+        "reference server",
+        "staff's reference",
+        "reference implementation",
+    ];
+    for (path, content) in
+        kit().iter().filter(|(path, _)| !path.ends_with(".md") && !path.starts_with("licenses/"))
+    {
+        let text = str::from_utf8(content).unwrap_or_default().to_lowercase();
+        if text.contains("reference") {
+            let words = text
+                .split(|letter: char| !letter.is_alphanumeric() && letter != '\'')
+                .filter(|word| !word.is_empty());
+            let text = format!(" {} ", Vec::from_iter(words).join(" "));
+            assert_eq!(PHRASES.iter().find(|phrase| text.contains(&format!(" {phrase} "))), None, "{path}");
+        }
+    }
+}

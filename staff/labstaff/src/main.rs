@@ -14,6 +14,7 @@ mod profile;
 mod roster;
 mod stderr;
 mod submissions;
+mod zip;
 
 use std::process::ExitCode;
 

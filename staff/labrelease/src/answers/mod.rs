@@ -3,21 +3,26 @@
 //! Copies of the staff's answers are found by fingerprints of token sequences, as in a plagiarism detector. Other answers
 //! are found by what they define: a function that students must write, or a trait that they must implement.
 
+mod finding;
 mod tokens;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use lab::students::{SourceFile, is_graded, labs};
 
+pub use self::finding::Finding;
+use self::finding::Subject;
 use self::tokens::{Item, Token, is_keyword, is_word, items, tokenize, without_markup};
-use crate::Files;
-use crate::skeleton::{GIVEN, given_in};
-use crate::student_kit::ascii_text;
+use crate::skeleton::{GIVEN, given_in, without_todo};
+use crate::student_kit::{ascii_text, checksum};
+use crate::{Files, tasks};
 
 /// The number of tokens in a fingerprint: about four lines. Shorter sequences also occur in unrelated code.
 const FINGERPRINT_TOKENS: usize = 36;
+
+/// Fingerprints that start at most this many lines apart belong to one excerpt.
+const EXCERPT_LINES: usize = 8;
 
 /// A function with fewer tokens, apart from its `todo!`, is still a stub.
 const WRITTEN_TOKENS: usize = 16;
@@ -42,31 +47,6 @@ pub struct Detector {
     structs: BTreeSet<String>,
     /// Those that implement one of the traits.
     implementors: BTreeSet<String>,
-}
-
-/// The reason why a file seems to contain an answer. It is displayed with its line number.
-#[derive(Debug)]
-pub struct Finding {
-    line: usize,
-    evidence: Evidence,
-}
-
-#[derive(Debug)]
-enum Evidence {
-    CopyOf(String),
-    Implements(String),
-    Function(String),
-}
-
-impl fmt::Display for Finding {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "line {} ", self.line)?;
-        match &self.evidence {
-            Evidence::CopyOf(path) => write!(f, "has code from {path}"),
-            Evidence::Implements(name) => write!(f, "implements `{name}`"),
-            Evidence::Function(name) => write!(f, "has code for `{name}`"),
-        }
-    }
 }
 
 impl Detector {
@@ -125,71 +105,117 @@ impl Detector {
 
     /// The first sign of an answer in the file at `path`, whatever its format and text encoding.
     pub fn find(&self, path: &str, content: &[u8]) -> Option<Finding> {
+        self.find_all(path, content).into_iter().min_by_key(|finding| finding.source.is_none())
+    }
+
+    /// Every function, trait implementation and excerpt in that file that seems to be an answer.
+    pub fn find_all(&self, path: &str, content: &[u8]) -> Vec<Finding> {
         let text = ascii_text(content);
-        let is_markup = text.trim_start_matches(['\u{feff}', '\u{fffd}']).trim_start().starts_with('<');
-        self.find_in(path, &text).or_else(|| is_markup.then(|| self.find_in(path, &without_markup(&text)))?)
+        let mut findings = self.find_in(path, &text);
+        if text.trim_start_matches(['\u{feff}', '\u{fffd}']).trim_start().starts_with('<') {
+            findings.extend(self.find_in(path, &without_markup(&text)));
+        }
+        findings.sort_by_key(|finding| (finding.line, finding.checksum));
+        findings.dedup_by_key(|finding| finding.checksum);
+        findings
     }
 
-    fn find_in(&self, path: &str, text: &str) -> Option<Finding> {
+    fn find_in(&self, path: &str, text: &str) -> Vec<Finding> {
         let tokens = tokenize(text);
-        self.copy(&tokens).or_else(|| match is_graded(path) {
-            true => first_written(&tokens, |function| !is_given(path, function)),
-            false => self.definition(&tokens).or_else(|| self.stray_method(path, &tokens)),
+        let (functions, blocks) = (items(&tokens, "fn"), items(&tokens, "impl"));
+        let known = |(hash, line)| Some((line, self.fingerprints.get(&hash)?));
+        let mut copies = Vec::from_iter(fingerprints(&tokens).into_iter().filter_map(known));
+        let is_skeleton = is_graded(path);
+        let finished = if is_skeleton { without_todo(path, text) } else { Vec::new() };
+        // The tasks of a course's own lab are unknown.
+        let is_task = |name: &str| tasks::stage_of(path, name).is_some() || !tasks::is_standard(path);
+        // A finished task may keep its code in helpers.
+        let has_solution = finished.iter().any(|name| is_task(name));
+        let mut findings = Vec::new();
+        for function in &functions {
+            let (name, block) = (name(function), blocks.iter().rfind(|block| block.contains(function)));
+            let is_open = is_skeleton && !is_given(path, function);
+            let replaces_todo = is_open && finished.contains(&name) && is_task(name);
+            let is_students = match is_skeleton {
+                true => {
+                    is_open
+                        && (has_solution || is_task(name) || has_todo(function) || handles_message(function))
+                }
+                false => self.belongs_in_skeleton(path, function, block),
+            };
+            let source = copies
+                .extract_if(.., |(line, _)| function.lines().contains(line))
+                .min()
+                .map(|(_, path)| path.clone());
+            if source.is_some() || replaces_todo || (is_students && is_written(function)) {
+                let subject = Subject::Function {
+                    name: name.into(),
+                    stage: tasks::stage_of(path, name),
+                    replaces_todo,
+                };
+                findings.push(Finding {
+                    line: function.line,
+                    subject,
+                    source,
+                    checksum: checksum_of(function.body),
+                });
+            }
+        }
+        for excerpt in copies.chunk_by(|(line, _), (next, _)| next - line <= EXCERPT_LINES) {
+            let ((line, source), (last, _)) = (excerpt[0], excerpt[excerpt.len() - 1]);
+            let code = tokens.iter().filter(|token| (line..=last + EXCERPT_LINES).contains(&token.line));
+            findings.push(Finding {
+                line,
+                subject: Subject::Excerpt,
+                source: Some(source.clone()),
+                checksum: checksum_of(code),
+            });
+        }
+        findings
+            .extend(blocks.iter().filter(|_| !is_skeleton).filter_map(|block| self.implementation(block)));
+        findings
+    }
+
+    /// The finding for an implementation of a trait that students must implement.
+    fn implementation(&self, block: &Item<'_>) -> Option<Finding> {
+        let implemented = self.traits.get(trait_of(block)?)?;
+        let is_answer =
+            |function: &Item<'_>| match self.stubs.contains(&(implemented.clone(), name(function).into())) {
+                true => !has_todo(block) || is_written(function),
+                false => !has_todo(block) && !self.provided.contains(&signature(function)),
+            };
+        items(block.body, "fn").iter().any(is_answer).then(|| Finding {
+            line: block.line,
+            subject: Subject::Trait(implemented.clone()),
+            source: None,
+            checksum: checksum_of(block.body),
         })
     }
 
-    fn copy(&self, tokens: &[Token<'_>]) -> Option<Finding> {
-        fingerprints(tokens).into_iter().find_map(|(hash, line)| {
-            Some(Finding { line, evidence: Evidence::CopyOf(self.fingerprints.get(&hash)?.clone()) })
-        })
-    }
-
-    /// The first trait implementation or function that belongs in a student's file.
-    fn definition(&self, tokens: &[Token<'_>]) -> Option<Finding> {
-        let blocks = items(tokens, "impl");
-        let implementation = blocks.iter().find_map(|block| {
-            let implemented = self.traits.get(trait_of(block)?)?;
-            let is_stub =
-                |function: &Item<'_>| self.stubs.contains(&(implemented.clone(), name(function).into()));
-            let is_students =
-                |function: &Item<'_>| is_stub(function) || !self.provided.contains(&signature(function));
-            let is_finished = !has_todo(block) && items(block.body, "fn").iter().any(is_students);
-            let has_answer = is_finished || first_written(block.body, is_stub).is_some();
-            has_answer
-                .then(|| Finding { line: block.line, evidence: Evidence::Implements(implemented.clone()) })
-        });
+    /// True if a function outside the students' files, in this `impl` block, is one that students must write.
+    fn belongs_in_skeleton(&self, path: &str, function: &Item<'_>, block: Option<&Item<'_>>) -> bool {
         // A test's helper type may have a method that is named after the one that it calls.
-        let is_of_other_type = |function: &Item<'_>| {
-            let is_known =
-                |token: &Token<'_>| self.structs.contains(token.text) || self.traits.contains(token.text);
-            let mut outer =
-                blocks.iter().filter(|block| block.body.as_ptr_range().contains(&function.header.as_ptr()));
-            outer.next_back().is_some_and(|block| !block.header.iter().any(is_known))
-        };
-        let is_students = |function: &Item<'_>| {
-            self.signatures.contains(&signature(function)) && !is_of_other_type(function)
-        };
-        first_written(tokens, is_students).or(implementation)
-    }
-
-    /// The first method of a type such as `Raft` in a lab's crate, such as in a submodule of an old solution. Elsewhere,
-    /// a name such as `Client` may belong to another type.
-    fn stray_method(&self, path: &str, tokens: &[Token<'_>]) -> Option<Finding> {
-        labs().iter().find(|lab| path.starts_with(&format!("{}/", lab.source())))?;
-        let is_of_skeleton =
-            |block: &Item<'_>| block.header.last().is_some_and(|name| self.implementors.contains(name.text));
-        let mut blocks = items(tokens, "impl").into_iter().filter(is_of_skeleton);
-        blocks.find_map(|block| {
-            first_written(block.body, |function| !self.provided.contains(&signature(function)))
-        })
+        let is_known =
+            |token: &Token<'_>| self.structs.contains(token.text) || self.traits.contains(token.text);
+        let is_task = block.is_none_or(|block| block.header.iter().any(is_known))
+            && self.signatures.contains(&signature(function));
+        // In a lab's crate, a method of `Raft` is part of an old solution. Elsewhere, `Client` may be another type.
+        let is_stray = block
+            .and_then(|block| block.header.last())
+            .is_some_and(|name| self.implementors.contains(name.text))
+            && labs().iter().any(|lab| path.starts_with(&format!("{}/", lab.source())))
+            && !self.provided.contains(&signature(function));
+        is_task || is_stray
     }
 }
 
-/// The first function that students should write, but that has code.
-fn first_written(tokens: &[Token<'_>], is_students: impl Fn(&Item<'_>) -> bool) -> Option<Finding> {
-    let written =
-        items(tokens, "fn").into_iter().find(|function| is_students(function) && is_written(function))?;
-    Some(Finding { line: written.line, evidence: Evidence::Function(name(&written).into()) })
+/// True for a function that turns a request into its reply, whatever its name.
+fn handles_message(function: &Item<'_>) -> bool {
+    ["Args", "Reply"].iter().all(|suffix| function.header.iter().any(|token| token.text.ends_with(suffix)))
+}
+
+fn checksum_of<'a>(tokens: impl IntoIterator<Item = &'a Token<'a>>) -> u64 {
+    checksum(Vec::from_iter(tokens.into_iter().map(|token| token.text)).join(" ").as_bytes())
 }
 
 /// The hash and the line of each token sequence that begins with a keyword.
@@ -253,10 +279,17 @@ fn has_todo(item: &Item<'_>) -> bool {
     item.body.iter().any(|token| token.text == "todo")
 }
 
-/// True if a function has more than a `todo!` and a line to start from.
+/// True if a function has more than a `todo!`, a lock, ellipses and a line to start from.
 fn is_written(function: &Item<'_>) -> bool {
     let (mut count, mut todo_depth) = (0, None);
-    for token in function.body {
+    let takes_lock = |line: &[Token<'_>]| {
+        line.len() < WRITTEN_TOKENS
+            && line.iter().rev().map(|token| token.text).take(4).eq([";", ")", "(", "lock"])
+    };
+    let lines =
+        function.body.chunk_by(|token, next| token.line == next.line).filter(|line| !takes_lock(line));
+    let runs = lines.flat_map(|line| line.chunk_by(|token, next| token.text == "." && next.text == "."));
+    for token in runs.filter(|run| run.len() < 3).flatten() {
         todo_depth = match (token.text, todo_depth) {
             ("todo" | "unimplemented", None) => Some(0),
             ("(", Some(depth)) => Some(depth + 1),

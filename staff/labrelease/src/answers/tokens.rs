@@ -3,7 +3,7 @@
 //! A Rust lexer would skip comments and reject the rest. This one drops prose, and the punctuation that comments, quotes
 //! and patches use, so the same code gives the same tokens wherever it appears.
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 /// The characters that may precede code in a comment, a block quote or a patch.
 const LINE_PREFIX: [char; 9] = [' ', '\t', '/', '*', '!', '#', '>', '+', '-'];
@@ -26,6 +26,16 @@ pub(super) struct Item<'a> {
     /// The tokens between the keyword and the opening brace.
     pub(super) header: &'a [Token<'a>],
     pub(super) body: &'a [Token<'a>],
+}
+
+impl<'a> Item<'a> {
+    pub(super) fn lines(&self) -> RangeInclusive<usize> {
+        self.line..=self.body.last().map_or(self.line, |token| token.line)
+    }
+
+    pub(super) fn contains(&self, other: &Item<'a>) -> bool {
+        self.body.as_ptr_range().contains(&other.header.as_ptr())
+    }
 }
 
 /// True for the words that renaming cannot change.

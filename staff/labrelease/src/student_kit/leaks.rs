@@ -1,59 +1,33 @@
-//! Finds mentions of the reference that have leaked into a student kit.
-//!
-//! Mentions of nonexistent features, paths or flags confuse students, and may hint at where to find the answers. If
-//! a kit contains one, it is not written, and the error identifies the line.
+//! Finds the paths, options and features that select the reference. In a student kit, they would not work.
 
-/// The option, the folder and the cargo feature that select the reference.
 const SELECTORS: [&str; 6] =
     ["--solution", "staff/solutions", "/solution\"", "= \"solution\"", "features solution", "solution = ["];
 
-/// Two-word phrases that refer to the staff's Raft. A chapter may use them, for example in a course's rules.
-const PHRASES: [[&str; 2]; 5] = [
-    ["the", "reference"],
-    ["reference", "raft"],
-    ["reference", "server"],
-    ["staff's", "reference"],
-    ["reference", "implementation"],
-];
-
-/// The first line that mentions the reference, with its line number.
-pub(super) fn find(text: &str, is_chapter: bool) -> Option<(usize, &str)> {
-    let mut last = String::new();
-    for (number, line) in (1..).zip(text.lines()) {
-        if SELECTORS.iter().any(|selector| line.contains(selector)) {
-            return Some((number, line.trim()));
-        }
-        let is_letter = |letter: char| letter.is_alphanumeric() || letter == '\'';
-        for word in line.split(|letter| !is_letter(letter)).filter(|word| !word.is_empty()) {
-            let word = word.to_lowercase();
-            let is_phrase = PHRASES.iter().any(|[first, second]| *first == last && *second == word);
-            if is_phrase && !is_chapter {
-                return Some((number, line.trim()));
-            }
-            last = word;
-        }
-    }
-    None
+/// Checks that the student version of a file has none of them.
+pub(super) fn check(path: &str, content: &[u8]) -> Result<(), String> {
+    let text = std::str::from_utf8(content).unwrap_or_default();
+    let Some(start) = SELECTORS.iter().filter_map(|selector| text.find(selector)).min() else {
+        return Ok(());
+    };
+    let index = text[..start].matches('\n').count();
+    Err(format!(
+        "{path} mentions the reference,\nwhich student kits do not include. This is line {} in the student \
+         kit:\n  {}\nRephrase it, or put it between the markers `release: omit begin` and\n\
+         `release: omit end`.",
+        index + 1,
+        text.lines().nth(index).unwrap_or_default().trim()
+    ))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::find;
+    use super::check;
 
     #[test]
-    fn words_of_the_reference_are_found_also_across_lines() {
-        assert_eq!(find("a\n  cargo lab test --solution\n", true), Some((2, "cargo lab test --solution")));
-        assert_eq!(find("#[path = \"../../staff/solutions/raft/mod.rs\"]", false).unwrap().0, 1);
-        assert_eq!(find("//! on the\n//! reference.", false).unwrap(), (2, "//! reference."));
-    }
-
-    #[test]
-    fn other_words_are_not() {
-        assert_eq!(
-            find("the resolution of a reference to the kernel, without counting references", false),
-            None
-        );
-        assert_eq!(find("// Write your solution here.", false), None);
-        assert_eq!(find("Do not publish your solution, or read the reference solution.", true), None);
+    fn selectors_are_found_but_prose_is_not() {
+        let error = check("a.md", b"a\n  cargo lab test --solution\n").unwrap_err();
+        assert!(error.contains("line 2 in the student kit:\n  cargo lab test --solution\n"), "{error}");
+        assert!(check("a.rs", b"#[path = \"../../staff/solutions/raft/mod.rs\"]").is_err());
+        assert_eq!(check("a.rs", b"// In your solution, this only increments the reference count."), Ok(()));
     }
 }

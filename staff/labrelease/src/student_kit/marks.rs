@@ -96,17 +96,24 @@ pub(super) fn resembles_mark(line: &str) -> bool {
     let is_verb = |word: &str| {
         word.starts_with("om") || ["hide", "hidden", "skip", "exclude", "remove"].contains(&word)
     };
-    let has_pair = words.windows(2).any(|pair| match *pair {
-        ["release", "omit"] => true,
-        ["omit", other] | [other, "omit"] => words.len() <= 4 && is_boundary(other),
-        _ => false,
-    });
     let is_comment = text.trim_start().starts_with(['/', '#', '<', '*', '%']);
+    let has_pair = words.windows(3).any(|three| three[..2] == ["release", "omit"] && is_boundary(three[2]))
+        || words.windows(2).any(|pair| match *pair {
+            ["release", "omit"] => {
+                words.len() == 2
+                    || (text.contains("release:")
+                        && ["//", "/*", "<!--", " # "].iter().any(|opener| text.contains(opener)))
+            }
+            ["omit", other] | [other, "omit"] => {
+                words.len() <= if is_comment { 4 } else { 2 } && is_boundary(other)
+            }
+            _ => false,
+        });
     // The comment begins like a marker.
     let is_labelled = is_comment
         && words.first() == Some(&"release")
         && text.split_once("release").is_some_and(|(_, rest)| rest.trim_start().starts_with([':', '-', '_']))
-        && words[1..].iter().take(2).any(|word| is_verb(word) || is_boundary(word));
+        && words[1..].iter().take(2).any(|word| is_verb(word) || (is_boundary(word) && words.len() <= 3));
     // The comment begins with a marker's words, in any order.
     let is_of_marker =
         |word: &&str| is_verb(word) || is_boundary(word) || word.starts_with("rel") || *word == "from";
@@ -198,6 +205,10 @@ mod tests {
             &pair("a"),
             "Hidden tests follow the line `// release: omit begin`.",
             "// Release the lock at the end.",
+            "For the first release, omit snapshots.",
+            "// For the first release, omit snapshots.",
+            "* Release: start of week 5",
+            "Omit start times.",
             "// Release: swap in an empty record.",
             "This release omits lab 4, and you may omit start times from your report.",
         ] {

@@ -4,6 +4,7 @@
 //! The build script of `raftlab` includes this module, so it uses only std and `toml_edit`.
 
 mod harness_library;
+mod hidden_modules;
 mod leaks;
 mod lockfile;
 mod manifest;
@@ -22,7 +23,7 @@ use std::path::Path;
 use toml_edit::{Array, Value};
 
 use self::manifest::ROOT;
-pub use self::requested::{ALLOWED, Requested};
+pub use self::requested::{ALLOWED, Requested, checksum};
 pub use self::untracked::Untracked;
 
 /// File contents, keyed by path within the kit.
@@ -50,20 +51,24 @@ const LEFT_OUT: &[&str] = &[
     "handouts/book",
     "handouts/runs.toml",
     "handouts/src/instructors.md",
+    "handouts/src/instructors-reference.md",
+    "handouts/src/zh/instructors-reference.md",
     "handouts/src/zh/instructors.md",
     "handouts/zh/hints.toml",
 ];
 
-/// Licences and the lock file, which the leak check skips because the banned words have other meanings there.
-const NOT_READ: [&str; 3] = ["Cargo.lock", "LICENSE-APACHE", "LICENSE-MIT"];
-
 /// Files that exist only in student kits.
-const OF_STUDENT_KITS: [(&str, &str); 4] = [
+const OF_STUDENT_KITS: [(&str, &str); 5] = [
     (".github/workflows/grade.yml", include_str!("texts/grade.yml")),
     (".gitignore", include_str!("texts/gitignore")),
+    (".ignore", include_str!("texts/ignore")),
     (".vscode/settings.json", include_str!("texts/settings.json")),
     ("README.md", include_str!("texts/README.md")),
 ];
+
+/// The folder in the staff kit with a course's own files, such as a syllabus. A release puts them at the top of the
+/// kit.
+pub const COURSE_FILES: &str = "for-students";
 
 /// The path of the catalogue in a kit.
 pub const CATALOG: &str = "tests/catalog.toml";
@@ -86,10 +91,12 @@ const START: &str = "{{start}}";
 ///
 /// If a file cannot be read, has a marker without effect, or mentions the reference.
 pub fn files(root: &Path) -> Result<Files, String> {
-    files_and_untracked(root).map(|(files, _)| files)
+    let (mut files, _) = files_and_untracked(root)?;
+    files.retain(|path, _| !Path::new(path).starts_with(COURSE_FILES));
+    Ok(files)
 }
 
-/// Like [`files`], but also lists the files that Git does not track.
+/// Like [`files`], but includes the folder [`COURSE_FILES`], and lists the files that Git does not track.
 ///
 /// # Errors
 ///
@@ -100,7 +107,12 @@ pub fn files_and_untracked(root: &Path) -> Result<(Files, Untracked), String> {
     for part in &parts {
         read(root, part, &mut files)?;
     }
+    if root.join(COURSE_FILES).is_dir() {
+        read(root, COURSE_FILES, &mut files)?;
+    }
     let mut untracked = untracked::remove(root, &mut files);
+    untracked.hidden =
+        hidden_modules::remove(&mut files, |path| fs::read(root.join(path)).unwrap_or_default());
     let catalog = ascii_text(files.get(CATALOG).ok_or(format!("{CATALOG} is missing"))?);
     for package in
         parts.iter().filter(|part| !PARTS.iter().chain(&TOOLCHAIN_FILES).any(|other| other == part))
@@ -111,12 +123,10 @@ pub fn files_and_untracked(root: &Path) -> Result<(Files, Untracked), String> {
     if root.join(&agents).is_file() {
         read(root, &agents, &mut files)?;
     }
-    let requested = Requested::by_course(root)?;
-    for (path, content) in files.iter().filter(|(path, _)| !requested.covers(path)) {
-        check_markers(root, path).and_then(|()| check_leaks(path, content)).map_err(|why| {
-            format!("{why}\nIf students should get this file as it is, add its path to\n{ALLOWED}.")
-        })?;
-    }
+    check_text(root, &files)?;
+    // The course's files may include a crate, which is no part of the workspace.
+    let (own, mut files): (Files, Files) =
+        files.into_iter().partition(|(path, _)| Path::new(path).starts_with(COURSE_FILES));
     name_members(root, &mut files)?;
     stage_tests::exclude(&mut files);
     harness_library::split_off(&mut files)?;
@@ -124,6 +134,7 @@ pub fn files_and_untracked(root: &Path) -> Result<(Files, Untracked), String> {
     prune_lockfile(&mut files)?;
     files.extend(OF_STUDENT_KITS.map(|(path, text)| (path.into(), text.into())));
     begin_with(include_str!("texts/start.md"), &mut files);
+    files.extend(own);
     untracked.included.retain(|path| files.contains_key(path));
     untracked.committed_backups.retain(|path| files.contains_key(path));
     Ok((files.into_iter().map(|(path, content)| (student_path(path), content)).collect(), untracked))
@@ -296,8 +307,27 @@ fn read(root: &Path, path: &str, files: &mut Files) -> Result<(), String> {
     for entry in fs::read_dir(&place).map_err(io_error)? {
         let name = entry.map_err(io_error)?.file_name().to_string_lossy().into_owned();
         // Leftovers from an editor, a build or a failed test are not part of any kit.
-        if !name.starts_with('.') && !name.ends_with(".snap.new") && name != "target" {
+        let is_leftover = name.ends_with(".snap.new")
+            || name.starts_with("._")
+            || ["target", ".git", ".DS_Store"].contains(&&*name);
+        if !is_leftover && (!name.starts_with('.') || Path::new(path).starts_with(COURSE_FILES)) {
             read(root, &format!("{path}/{name}"), files)?;
+        }
+    }
+    Ok(())
+}
+
+/// Checks that all markers take effect, and that nothing selects the reference.
+fn check_text(root: &Path, files: &Files) -> Result<(), String> {
+    let requested = Requested::by_course(root)?;
+    for (path, content) in files.iter().filter(|(path, _)| !requested.covers(path)) {
+        if let Err(why) = check_markers(root, path).and_then(|()| leaks::check(path, content))
+            && !requested.has_reviewed(path, checksum(content))
+        {
+            let entry = Requested::entry(path, checksum(content), "whole file");
+            return Err(format!(
+                "{why}\nIf students should get this file as it is, add this line to\n{ALLOWED}:\n  {entry}"
+            ));
         }
     }
     Ok(())
@@ -312,25 +342,21 @@ fn check_markers(root: &Path, path: &str) -> Result<(), String> {
 
 /// The number of the first line that has a marker, or something like one. No file of a student kit may have one.
 pub fn find_marker(content: &[u8]) -> Option<usize> {
-    ascii_text(content).lines().position(marks::resembles_mark).map(|index| index + 1)
+    find_markers(content).first().copied()
+}
+
+/// Like [`find_marker`], but for all such lines.
+pub fn find_markers(content: &[u8]) -> Vec<usize> {
+    (1..)
+        .zip(ascii_text(content).lines())
+        .filter(|(_, line)| marks::resembles_mark(line))
+        .map(|(number, _)| number)
+        .collect()
 }
 
 /// Decodes the ASCII characters of a file in any common encoding, including UTF-16. Others may be garbled.
 pub(crate) fn ascii_text(content: &[u8]) -> String {
     String::from_utf8_lossy(content).replace('\0', "")
-}
-
-/// Checks that a file does not mention the reference.
-fn check_leaks(path: &str, content: &[u8]) -> Result<(), String> {
-    let text = std::str::from_utf8(content).unwrap_or_default();
-    match leaks::find(text, path.ends_with(".md")) {
-        Some((number, line)) if !NOT_READ.contains(&path) => Err(format!(
-            "{path} mentions the reference,\nwhich student kits do not include. This is line {number} in the student \
-             kit:\n  {line}\nRephrase it, or put it between the markers `release: omit begin` and\n\
-             `release: omit end`."
-        )),
-        _ => Ok(()),
-    }
 }
 
 /// Removes the crates that only the staff's kit needs from `Cargo.lock`.

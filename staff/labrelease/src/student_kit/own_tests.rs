@@ -47,12 +47,12 @@ fn is_students(path: &str, catalog: &str) -> bool {
 }
 
 /// The folder in which Rust looks for the modules that `file` declares.
-fn submodule_folder(file: &str) -> &str {
+pub(super) fn submodule_folder(file: &str) -> &str {
     ["/mod.rs", "/lib.rs", "/main.rs", ".rs"].iter().find_map(|end| file.strip_suffix(end)).unwrap_or(file)
 }
 
 /// True for `module.rs`, and for everything in the folder `module`.
-fn is_in_module(path: &str, module: &str) -> bool {
+pub(super) fn is_in_module(path: &str, module: &str) -> bool {
     path.strip_prefix(module).is_some_and(|rest| rest == ".rs" || rest.starts_with('/'))
 }
 

@@ -1,4 +1,7 @@
-//! The paths that a release publishes whatever they contain, because the staff has asked for them.
+//! The exceptions to a release's checks.
+//!
+//! An entry `reviewed CHECKSUM PATH # remark` covers one finding, as long as its content is unchanged. An entry that is
+//! only a path covers whatever is there.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -6,15 +9,18 @@ use std::path::Path;
 
 use super::ascii_text;
 
-/// The file in which a course lists such paths.
+/// The file in which a course lists its exceptions.
 pub const ALLOWED: &str = "staff/release-allow.txt";
 
-/// Files and folders of a student kit that are exempt from the checks of their content.
+/// What a release may publish although a check objects to it.
 #[derive(Clone, Debug, Default)]
-pub struct Requested(Vec<String>);
+pub struct Requested {
+    paths: Vec<String>,
+    reviewed: Vec<(String, u64)>,
+}
 
 impl Requested {
-    /// The paths that the course in `root` allows in every release.
+    /// The exceptions of the course in `root`.
     ///
     /// # Errors
     ///
@@ -27,22 +33,51 @@ impl Requested {
         }
     }
 
-    /// Reads one path from each line that is not a comment.
+    /// Reads one entry from each line that is not a comment.
     pub fn parse(list: &str) -> Requested {
+        let path =
+            |text: &str| text.trim().replace('\\', "/").trim_start_matches("./").trim_end_matches('/').into();
+        let reviewed = |line: &str| {
+            let (checksum, rest) =
+                line.strip_prefix("reviewed")?.trim_start().split_once(char::is_whitespace)?;
+            let file = rest.rsplit_once(" # ").map_or(rest, |(file, _)| file);
+            Some((path(file), u64::from_str_radix(checksum, 16).ok()?))
+        };
+        let mut requested = Requested::default();
         let lines = list.trim_start_matches(['\u{feff}', '\u{fffd}']).lines().map(str::trim);
-        let lines = lines.filter(|line| !line.is_empty() && !line.starts_with('#'));
-        let path = |line: &str| line.replace('\\', "/").trim_start_matches("./").trim_end_matches('/').into();
-        Requested(lines.map(path).collect())
+        for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
+            match reviewed(line) {
+                Some(entry) => requested.reviewed.push(entry),
+                None => requested.paths.push(path(line)),
+            }
+        }
+        requested
     }
 
     /// Adds paths that an option has asked for.
     pub fn add<'a>(&mut self, paths: impl IntoIterator<Item = &'a String>) {
-        self.0.extend(paths.into_iter().cloned());
+        self.paths.extend(paths.into_iter().cloned());
     }
 
     /// True if `path`, or a folder or an archive that contains it, was asked for.
     pub fn covers(&self, path: &str) -> bool {
-        let mut rests = self.0.iter().filter_map(|requested| path.strip_prefix(requested));
+        let mut rests = self.paths.iter().filter_map(|requested| path.strip_prefix(requested));
         rests.any(|rest| rest.is_empty() || rest.starts_with('/'))
     }
+
+    /// True if the content with this [`checksum`] has been reviewed in the file at `path`.
+    pub fn has_reviewed(&self, path: &str, checksum: u64) -> bool {
+        self.reviewed.iter().any(|(file, reviewed)| file == path && *reviewed == checksum)
+    }
+
+    /// The entry that marks content as reviewed.
+    pub fn entry(path: &str, checksum: u64, remark: &str) -> String {
+        format!("reviewed {checksum:016x} {path} # {remark}")
+    }
+}
+
+/// The FNV-1a hash of `content`, whatever its line endings. Courses store it, so it must never change.
+pub fn checksum(content: &[u8]) -> u64 {
+    let bytes = content.iter().filter(|byte| **byte != b'\r');
+    bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3))
 }

@@ -21,6 +21,8 @@ pub struct Untracked {
     pub included: Vec<String>,
     /// The backups that are included, because Git tracks them.
     pub committed_backups: Vec<String>,
+    /// The files, tracked or not, that are left out because only omitted code uses them.
+    pub hidden: Vec<String>,
 }
 
 /// Removes the untracked files that are not meant for students.
@@ -32,7 +34,12 @@ pub(super) fn remove(root: &Path, files: &mut Files) -> Untracked {
         untracked.partition(|path| is_backup(path) || is_stray(path, files));
     files.retain(|path, _| !left_out.contains(path));
     let committed_backups = files.keys().filter(|path| is_backup(path)).cloned().collect();
-    Untracked { left_out, included: if listed.is_some() { included } else { Vec::new() }, committed_backups }
+    Untracked {
+        left_out,
+        included: if listed.is_some() { included } else { Vec::new() },
+        committed_backups,
+        hidden: Vec::new(),
+    }
 }
 
 fn is_backup(path: &str) -> bool {

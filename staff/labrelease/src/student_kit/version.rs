@@ -22,13 +22,13 @@ pub fn commit(root: &Path) -> Option<String> {
 
 /// A file that changes with every commit and checkout, for a build script to watch.
 pub fn reflog(root: &Path) -> Option<PathBuf> {
-    git(root, &["rev-parse", "--git-path", "logs/HEAD"])
-        .map(|path| root.join(path))
-        .filter(|file| file.is_file())
+    let locate = |name| Some(root.join(git(root, &["rev-parse", "--git-path", name])?));
+    ["logs/HEAD", "reftable/tables.list"].into_iter().filter_map(locate).find(|file| file.is_file())
 }
 
 /// The output of a Git command; `None` if it fails or prints nothing.
-pub(super) fn git(root: &Path, arguments: &[&str]) -> Option<String> {
+#[doc(hidden)]
+pub fn git(root: &Path, arguments: &[&str]) -> Option<String> {
     let output = Command::new("git").current_dir(root).env("TZ", "UTC0").args(arguments).output().ok()?;
     let text = String::from_utf8(output.stdout).ok()?.trim().to_owned();
     (output.status.success() && !text.is_empty()).then_some(text)

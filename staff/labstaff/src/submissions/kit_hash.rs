@@ -6,14 +6,13 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use labgrading::bytes_hash;
-use labrelease::student_kit::ALLOWED;
-use labrelease::student_kit::CATALOG;
+use labrelease::student_kit::{ALLOWED, CATALOG, COURSE_FILES};
 
 use super::files::is_junk;
 use super::plan::{PLAN, Plan};
 
 /// Documentation, and the settings of other tools.
-const UNUSED: [&str; 10] = [
+const UNUSED: [&str; 11] = [
     "handouts",
     "docs",
     ".ci",
@@ -24,6 +23,7 @@ const UNUSED: [&str; 10] = [
     "staff/ci",
     "staff/labstaff/engines",
     ALLOWED,
+    COURSE_FILES,
 ];
 
 /// The extensions of tables, exports, logs, downloads and backups. Below the top level, such a file may be a test's data.

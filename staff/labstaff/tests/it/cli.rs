@@ -8,7 +8,8 @@ use std::{process::Command, process::Stdio, time::Duration};
 
 use insta::assert_snapshot;
 
-use crate::support::{code, copy_of_the_kit, hand_in, lab, lab_in, listing, path, read, refusal, workspace};
+use crate::support::{code, hand_in, lab, lab_in, listing, path, read, refusal, workspace};
+use crate::updates::{expect, small_kit};
 
 /// True once the process has spawned a child, which shows that its startup is complete.
 #[cfg(target_os = "linux")]
@@ -223,7 +224,7 @@ fn a_student_kit_is_not_written_over_anything_nor_from_a_kit_with_answers_in_it(
     refused(&workspace(), &workspace().join("kit"), 2, "is inside this kit");
 
     let place = folder.path().join("kit");
-    let copy = copy_of_the_kit();
+    let copy = small_kit();
     let handout = copy.path().join("handouts/src/0-setup.md");
     fs::write(&handout, read(&handout) + "\nSee staff/solutions.\n").expect("it can be written");
     refused(copy.path(), &place, 3, "handouts/src/0-setup.md mentions the reference");
@@ -235,25 +236,21 @@ fn a_student_kit_is_not_written_over_anything_nor_from_a_kit_with_answers_in_it(
 
     fs::write(&handout, "").expect("it can be written");
     let file = copy.path().join("labraft/src/raft.rs");
-    fs::write(&file, read(&file) + "fn answer() -> u32 {\n    42\n}\n").expect("it can be written");
-    refused(
-        copy.path(),
-        &place,
-        2,
-        "labraft/src/raft.rs may contain answers, because `answer` has no `todo!`",
-    );
-    refused(copy.path(), &folder.path().join("kit.zip"), 2, "Restore that file, or add --as-it-is");
+    fs::write(&file, read(&file).replace("todo!(\"2A: return", "(1, true) // todo!(\"2A: return"))
+        .expect("it can be written");
+    refused(copy.path(), &place, 2, "has code for `get_state` (2A)");
+    refused(copy.path(), &folder.path().join("kit.zip"), 2, "labraft/src/raft.rs # get_state");
     assert_eq!(listing(folder.path()), ["full/file"]);
 }
 
 #[test]
 fn the_same_kit_gives_the_same_archive() {
     let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    let staffs = small_kit();
     for name in ["kit.tar.gz", "kit.zip"] {
         let (first, second) = (folder.path().join(name), folder.path().join(format!("again-{name}")));
         for archive in [&first, &second] {
-            let output = lab(&["release", path(archive)]);
-            assert_eq!(code(&output), 0, "{}", String::from_utf8_lossy(&output.stderr));
+            expect(staffs.path(), &["release", path(archive)], 0, "The student kit");
         }
         let (first, second) = (fs::read(first), fs::read(second));
         assert!(first.expect("it was written") == second.expect("it was written"), "{name} has changed");

@@ -1,12 +1,13 @@
 //! What `cargo lab release` publishes, and a mid-term update from there to `cargo lab update`.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 
-use lab::kit::{Kit, pristine};
+use lab::kit::{Kit, executables, pristine};
 
-use crate::support::{code, copy_folder, copy_of_the_kit, hand_in, lab_in, path, read, workspace};
+use crate::support::{code, copy_folder, hand_in, lab_in, path, read};
 
 const RAFT: &str = "labraft/src/raft.rs";
 
@@ -19,22 +20,60 @@ pub(crate) fn expect(folder: &Path, arguments: &[&str], exit: i32, words: &str) 
     said
 }
 
+/// A copy of the staff's kit without the code of its tools and most of the book, which a release would spend a second on
+/// scanning. `answers.rs` releases the whole kit.
+pub(crate) fn small_kit() -> tempfile::TempDir {
+    const BULK: [&str; 7] = ["docs", "experiments", "handouts", "labrpc", "staff", "tests/harness", "tools"];
+    const NEEDED: [&str; 9] = [
+        "handouts/src/0-setup.md",
+        "handouts/src/SUMMARY.md",
+        "handouts/src/roadmap.md",
+        "staff/answers",
+        "staff/labrelease/src/student_kit/texts",
+        "staff/release-allow.txt",
+        "staff/solutions",
+        "staff/variants/sleeping_ticker",
+        "tests/harness/src",
+    ];
+    static FILES: LazyLock<Vec<(PathBuf, Vec<u8>)>> = LazyLock::new(|| {
+        let files =
+            labworktree::read_kit(&Kit::find().expect("tests run in the kit"), &[]).expect("it can be read");
+        let is_in = |path: &Path, folders: &[&str]| folders.iter().any(|folder| path.starts_with(folder));
+        files
+            .into_iter()
+            .filter(|(path, _)| !is_in(path, &BULK) || is_in(path, &NEEDED) || path.ends_with("Cargo.toml"))
+            .collect()
+    });
+    let copy = tempfile::tempdir().expect("a temporary folder can be created");
+    for (path, content) in &*FILES {
+        lab::os::disk::write(&copy.path().join(path), content).expect("it can be written");
+    }
+    copy
+}
+
+fn git(folder: &Path, arguments: &str) {
+    let settings = "-c user.name=CI -c user.email=ci@example.com -c commit.gpgsign=false -c gc.auto=0 -c \
+         maintenance.auto=false";
+    let status = Command::new("git")
+        .current_dir(folder)
+        .args(settings.split(' ').chain(arguments.split(' ')))
+        .status();
+    assert!(status.expect("Git runs").success());
+}
+
 /// Makes a folder a Git repository that tracks all its files.
 fn track_all(folder: &Path) {
-    for arguments in [["init", "--quiet"], ["add", "--all"]] {
-        assert!(
-            Command::new("git").current_dir(folder).args(arguments).status().expect("Git runs").success()
-        );
-    }
+    git(folder, "init --quiet");
+    git(folder, "-c core.compression=0 add --all");
 }
 
 #[test]
 fn an_update_is_read_from_either_archive_and_keeps_the_given_raft() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    let (staffs, folder) = (small_kit(), tempfile::tempdir().expect("a folder can be created"));
     let release = |name: &str, options: &[&str]| {
         let place = folder.path().join(name);
         expect(
-            &workspace(),
+            staffs.path(),
             &[&["release", path(&place), "--course", "CS 1"], options].concat(),
             0,
             "\"CS 1\"",
@@ -65,10 +104,10 @@ fn an_update_is_read_from_either_archive_and_keeps_the_given_raft() {
 
 #[test]
 fn an_update_is_published_into_the_folder_that_students_clone() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    let (staffs, folder) = (small_kit(), tempfile::tempdir().expect("a folder can be created"));
     let kit = folder.path();
     let release = |options: &[&str], exit, words| {
-        expect(&workspace(), &[&["release", path(kit)], options].concat(), exit, words)
+        expect(staffs.path(), &[&["release", path(kit)], options].concat(), exit, words)
     };
     release(&["--update"], 2, "is not a student kit");
     release(&["--course", "CS 1"], 0, "\"CS 1\"");
@@ -87,7 +126,7 @@ fn an_update_is_published_into_the_folder_that_students_clone() {
 
 #[test]
 fn a_course_can_edit_or_omit_the_instructions_for_assistants() {
-    let (staffs, kit) = (copy_of_the_kit(), tempfile::tempdir().expect("a folder can be created"));
+    let (staffs, kit) = (small_kit(), tempfile::tempdir().expect("a folder can be created"));
     let (staffs, kit) = (staffs.path(), kit.path());
     let (source, released) =
         (staffs.join("staff/labrelease/src/student_kit/texts/AGENTS.md"), kit.join("AGENTS.md"));
@@ -119,7 +158,7 @@ fn a_course_can_edit_or_omit_the_instructions_for_assistants() {
 
 #[test]
 fn an_update_leaves_out_stray_solutions_and_names_what_it_adds() {
-    let (staffs, kit) = (copy_of_the_kit(), tempfile::tempdir().expect("a folder can be created"));
+    let (staffs, kit) = (small_kit(), tempfile::tempdir().expect("a folder can be created"));
     let (staffs, kit) = (staffs.path(), kit.path());
     track_all(staffs);
     expect(staffs, &["release", path(kit)], 0, "The student kit");
@@ -184,7 +223,7 @@ fn an_update_leaves_out_stray_solutions_and_names_what_it_adds() {
 
 #[test]
 fn answers_stop_a_release_even_if_they_are_committed() {
-    let (staffs, folder) = (copy_of_the_kit(), tempfile::tempdir().expect("a folder can be created"));
+    let (staffs, folder) = (small_kit(), tempfile::tempdir().expect("a folder can be created"));
     let (staffs, kit) = (staffs.path(), folder.path().join("kit"));
     let (good, skeleton) =
         (read(&staffs.join("staff/variants/sleeping_ticker/raft.rs")), read(&staffs.join(RAFT)));
@@ -202,7 +241,7 @@ fn answers_stop_a_release_even_if_they_are_committed() {
     ];
     hand_in(staffs, "", &untracked.map(|file| (file, &*good)));
     let release = ["release", path(&kit)];
-    let output = expect(staffs, &release, 2, "add its path as a line to staff/release-allow.txt");
+    let output = expect(staffs, &release, 2, "add its line to staff/release-allow.txt");
     for file in committed.map(|(file, _)| file).iter().chain(&untracked) {
         assert!(output.contains(&format!("  {file}\n    line ")), "{file}: {output}");
     }
@@ -214,8 +253,8 @@ fn answers_stop_a_release_even_if_they_are_committed() {
         expect(staffs, &[&release[..], &[option]].concat(), 2, "  labraft/src/raft_mine.rs\n    line ");
     }
 
-    hand_in(staffs, "handouts", &[("syllabus.txt", "* Release: start of week 5\nBring the reference card.")]);
-    expect(staffs, &release, 3, "add its path to\nstaff/release-allow.txt");
+    hand_in(staffs, "handouts", &[("syllabus.txt", "% release: omit start")]);
+    expect(staffs, &release, 3, "add this line to\nstaff/release-allow.txt");
     let allowed =
         read(&staffs.join("staff/release-allow.txt")) + "handouts/syllabus.txt\n" + &untracked.join("\n");
     let harmless =
@@ -232,7 +271,7 @@ fn answers_stop_a_release_even_if_they_are_committed() {
 
 #[test]
 fn an_update_that_changes_a_skeleton_advises_the_command_that_keeps_work() {
-    let (staffs, folder) = (copy_of_the_kit(), tempfile::tempdir().expect("a folder can be created"));
+    let (staffs, folder) = (small_kit(), tempfile::tempdir().expect("a folder can be created"));
     let (staffs, kit, students) = (staffs.path(), folder.path().join("kit"), folder.path().join("ann"));
     expect(staffs, &["release", path(&kit)], 0, "The student kit");
     copy_folder(&kit, &students);
@@ -253,4 +292,43 @@ fn an_update_that_changes_a_skeleton_advises_the_command_that_keeps_work() {
     assert!(output.contains("  cargo lab update ../new-kit\n") && !output.contains("can pull"), "{output}");
     expect(&students, &["update", path(&kit)], 0, "labraft/src/raft.rs");
     assert_eq!(read(&students.join(RAFT)), "// My own design.\n");
+}
+
+#[test]
+fn a_courses_files_reach_students_and_the_release_accounts_for_the_others() {
+    let (staffs, folder) = (small_kit(), tempfile::tempdir().expect("a folder can be created"));
+    let (staffs, kit, archive) = (staffs.path(), folder.path().join("kit"), folder.path().join("kit.tgz"));
+    track_all(staffs);
+    git(staffs, "commit --quiet --message upstream");
+    assert!(expect(staffs, &["release", path(&kit)], 0, "").starts_with("The student kit"));
+
+    let own = [".devcontainer/devcontainer.json", "README.md", "scripts/check.sh"];
+    hand_in(staffs, "for-students", &own.map(|file| (file, "See the reference list.")));
+    let main = read(&staffs.join("tests/raft_2b/main.rs"))
+        + "// release: omit begin\nmod exam;\n// release: omit end\n";
+    let raft = read(&staffs.join(RAFT)).replace("todo!(\"2C", "// (\"2C") + "fn majority() {}\n";
+    hand_in(staffs, "", &[("tests/raft_2b/main.rs", &main), (RAFT, &raft)]);
+    hand_in(
+        staffs,
+        "",
+        &["Dockerfile", "handouts/src/key.pdf", "tests/raft_2b/exam.rs"].map(|file| (file, "")),
+    );
+    track_all(staffs);
+    git(staffs, "update-index --chmod=+x for-students/scripts/check.sh");
+    let output = expect(staffs, &["release", path(&archive), "--as-it-is"], 0, "");
+    for part in [
+        "  for-students/scripts/check.sh\n  handouts/src/key.pdf\nStudents do not get",
+        "for-students/:\n  Dockerfile\nThese stages have `todo!`s that are gone:\n  2C: 1 of 1\n",
+        "added functions:\n  labraft/src/raft.rs: majority\n",
+        "only hidden code uses:\n  tests/raft_2b/exam.rs\n",
+    ] {
+        assert!(output.contains(part), "{part}: {output}");
+    }
+    expect(&kit, &["update", path(&archive)], 0, "added scripts/check.sh");
+    assert_eq!(own.map(|file| read(&kit.join(file))), ["See the reference list."; 3]);
+    assert_eq!(own.map(|file| executables::is_executable(&kit.join(file))), [false, false, cfg!(unix)]);
+    assert!(!kit.join("tests/raft_2b/exam.rs").exists());
+
+    hand_in(staffs, "for-students", &[("tests/catalog.toml", "")]);
+    expect(staffs, &["release", path(&archive), "--as-it-is"], 2, "would replace a part of the kit");
 }

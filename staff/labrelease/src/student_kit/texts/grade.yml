@@ -3,6 +3,10 @@ name: grade
 on: push
 permissions:
   contents: read
+# A new push cancels the run for the previous one.
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
 jobs:
   grade:
     runs-on: ubuntu-latest

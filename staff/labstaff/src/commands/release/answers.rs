@@ -1,12 +1,15 @@
-//! Stops a release that would publish an answer that was not asked for.
+//! Stops a release that would publish an answer or private data without an exception.
 
 use lab::Error;
 use lab::kit::Kit;
+use lab::students::is_graded;
 use labrelease::Files;
 use labrelease::answers::Detector;
-use labrelease::student_kit::{ALLOWED, Requested};
+use labrelease::student_kit::{ALLOWED, Requested, checksum, find_markers};
+use labtrace::report::wrap;
 
 use super::contents::Contents;
+use super::course::list;
 use crate::submissions::answers::{REFERENCE_NAME, designs};
 use crate::submissions::ownership::is_confidential;
 
@@ -17,41 +20,88 @@ pub(super) fn detector(kit: &Kit, files: &Files) -> Result<Detector, Error> {
     Ok(Detector::new(files, &Vec::from_iter(reference.into_iter().chain(designs.into_values()).flatten())))
 }
 
-/// Describes each of `files` that seems to contain an answer, on two indented lines.
-pub(super) fn list<'a>(
-    detector: &Detector,
-    files: impl Iterator<Item = (&'a String, &'a Vec<u8>)>,
-) -> String {
-    let describe = |(path, content): (&String, &Vec<u8>)| {
-        detector.find(path, content).map(|finding| format!("  {path}\n    {finding}\n"))
-    };
-    files.filter_map(describe).collect()
+/// Something in a kit that students should probably not get.
+struct Concern<'a> {
+    path: &'a str,
+    description: String,
+    /// The remark and the checksum of its entry in the allow list.
+    name: String,
+    checksum: u64,
+    replaces_todo: bool,
 }
 
-/// Checks that only the requested files contain answers or grades, and that all others can be read.
-pub(super) fn check(detector: &Detector, contents: &Contents, requested: &Requested) -> Result<(), String> {
-    let checked = || contents.files.iter().filter(|(path, _)| !requested.covers(path));
-    let confidential =
-        Vec::from_iter(checked().filter(|(_, content)| is_confidential(content)).map(|(path, _)| &**path));
-    if !confidential.is_empty() {
-        return Err(format!(
-            "these files have students' grades or submissions, or the secret of hidden seeds:\n  {}\n\
-             Move them out of the kit.",
-            confidential.join("\n  ")
+fn concerns<'a>(detector: &Detector, contents: &'a Contents) -> Vec<Concern<'a>> {
+    let of_file = |path, checksum, description| Concern {
+        path,
+        description,
+        name: "whole file".into(),
+        checksum,
+        replaces_todo: false,
+    };
+    let mut concerns = Vec::new();
+    for (path, content) in &contents.files {
+        let grades = is_confidential(content)
+            .then(|| "has students' grades or data, or the secret of hidden seeds".into());
+        let markers =
+            find_markers(content).into_iter().map(|line| format!("line {line} has a marker without effect"));
+        concerns.extend(
+            grades.into_iter().chain(markers).map(|text| of_file(path.as_str(), checksum(content), text)),
+        );
+        concerns.extend(detector.find_all(path, content).iter().map(|finding| Concern {
+            path,
+            description: finding.to_string(),
+            name: finding.name().into(),
+            checksum: finding.checksum(),
+            replaces_todo: finding.replaces_todo(),
+        }));
+    }
+    let unreadable = contents.unreadable.iter();
+    concerns.extend(
+        unreadable
+            .map(|file| of_file(&file.path, file.checksum, format!("cannot be checked: {}", file.reason))),
+    );
+    concerns
+}
+
+/// Checks that an exception covers every answer, marker, grade file and unreadable file. Returns a warning that names
+/// those which nobody has reviewed; it is empty if there are none.
+pub(super) fn check(
+    detector: &Detector,
+    contents: &Contents,
+    requested: &Requested,
+    as_it_is: bool,
+) -> Result<String, String> {
+    let is_covered = |concern: &Concern<'_>| {
+        (as_it_is && is_graded(concern.path)) || (requested.covers(concern.path) && !concern.replaces_todo)
+    };
+    let mut concerns = concerns(detector, contents);
+    concerns.retain(|concern| !requested.has_reviewed(concern.path, concern.checksum));
+    let (covered, refused): (Vec<_>, Vec<_>) = concerns.into_iter().partition(is_covered);
+    if refused.is_empty() {
+        return Ok(describe(
+            "warning: through --as-it-is or a path in the allow list, students get this:",
+            &covered,
         ));
     }
-    let mut found = list(detector, checked());
-    for (path, why) in contents.unreadable.iter().filter(|(path, _)| !requested.covers(path)) {
-        found += &format!("  {path}\n    cannot be checked: {why}\n");
-    }
-    match found.is_empty() {
-        true => Ok(()),
-        false => Err(format!(
-            "these files may give students an answer, even in a comment:\n{found}\
-             Remove the code, or move the file to staff/. If students should get a file as it\n\
-             is, such as a test double, add its path as a line to {ALLOWED}."
-        )),
-    }
+    let mut entries =
+        Vec::from_iter(refused.iter().map(|one| Requested::entry(one.path, one.checksum, &one.name)));
+    entries.dedup();
+    let advice = format!(
+        "Remove that content, or move its file to staff/. If students should get some of\n\
+         it, such as a test double, add its line to {ALLOWED}:"
+    );
+    let found = describe("these files may give students an answer, or private data:", &refused);
+    Err(found + list(&advice, entries).trim_end())
+}
+
+fn describe(title: &str, concerns: &[Concern<'_>]) -> String {
+    let file = |concerns: &[Concern<'_>]| {
+        let lines = concerns
+            .iter()
+            .map(|concern| format!("\n    {}", wrap(&concern.description, 74).join("\n      ")));
+        format!("{}{}", concerns[0].path, String::from_iter(lines))
+    };
+    list(title, concerns.chunk_by(|one, next| one.path == next.path).map(file))
 }
 
 #[cfg(test)]

@@ -1,8 +1,11 @@
 //! Unpacks the archives and the Base64 data in a student kit, so that the checks see all that students could read.
 
+use std::cell::LazyCell;
+
 use base64::Engine;
 use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
 use labrelease::Files;
+use labrelease::student_kit::checksum;
 
 use crate::submissions::unpack;
 
@@ -16,8 +19,15 @@ const BASE64: GeneralPurpose =
 #[derive(Default)]
 pub(super) struct Contents {
     pub(super) files: Files,
-    /// The files whose content cannot be checked, each with the reason.
-    pub(super) unreadable: Vec<(String, &'static str)>,
+    pub(super) unreadable: Vec<Unreadable>,
+}
+
+/// A file whose content cannot be checked.
+pub(super) struct Unreadable {
+    pub(super) path: String,
+    pub(super) reason: &'static str,
+    /// The checksum of the outermost archive.
+    pub(super) checksum: u64,
 }
 
 impl Contents {
@@ -33,11 +43,15 @@ impl Contents {
     }
 
     fn add(&mut self, path: &str, content: &[u8]) {
+        let sum = LazyCell::new(|| checksum(content));
+        let unreadable = |path, reason| Unreadable { path, reason, checksum: *sum };
         for (path, content) in unpack::everything(path, content) {
             match content {
-                Ok(content) if is_git_data(&path, &content) => self.unreadable.push((path, "Git history")),
+                Ok(content) if is_git_data(&path, &content) => {
+                    self.unreadable.push(unreadable(path, "Git history"))
+                }
                 Ok(content) => drop(self.files.insert(path, content)),
-                Err(why) => self.unreadable.push((path, why)),
+                Err(why) => self.unreadable.push(unreadable(path, why)),
             }
         }
     }

@@ -3,19 +3,19 @@
 mod answers;
 mod book;
 mod contents;
+mod course;
+mod prebuilt;
 mod prerequisites;
 mod solutions;
 mod test_functions;
 mod update;
 
-use std::collections::BTreeMap;
-use std::io::{Cursor, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use lab::kit::answers::ARCHIVE;
 use lab::kit::identity::{Course, Identity};
-use lab::kit::{Kit, pristine};
+use lab::kit::{Kit, executables, pristine};
 use lab::os::archive;
 use lab::os::output::Output;
 use lab::students::{is_graded, up_to_lab};
@@ -23,21 +23,20 @@ use lab::terminal::progress::Progress;
 use lab::{Error, terminal};
 use labgrading::{Catalog, Lab};
 use lablauncher::code::SOLUTION;
-use labrelease::Files;
-use labrelease::student_kit::{self, CATALOG, Requested, version};
-use zip::ZipWriter;
-use zip::write::SimpleFileOptions;
+use labrelease::student_kit::{self, CATALOG, COURSE_FILES, Requested, version};
+use labrelease::{Files, tasks};
 
 use self::contents::Contents;
+use self::course::{Repository, list};
 use crate::stderr::say;
+use crate::zip::zip;
 
 /// The text of `cargo lab release --help`.
 pub(super) const HELP: &str = "\
 Write a student kit into a new folder, or into an archive if the name ends in .tar.gz, .tgz or .zip.
 
 The kit contains everything that students work with and nothing that belongs to the staff: no reference, no \
-bugs, variants or steps, no release command, and no history. It has its own README and its own file list. \
-If the students' files in this copy differ from the skeletons, nothing is written unless you add --as-it-is.
+bugs, variants or steps, no release command, and no history. It has its own README and its own file list.
 
 An archive contains the kit in a folder named `raftlab`. Archives are reproducible: the same kit gives the same bytes.
 
@@ -51,7 +50,8 @@ stages 4A to 4C are required. Grade its submissions with --kv reference.
 on. If all stages of LAB are optional, they become required in this kit.
 
 With --with-answers, the kit includes a model solution of stages 2A to 3B for self-study, which `cargo lab answer` shows \
-task by task. An update keeps it. A course's kit cannot have it.
+task by task. An update keeps it. A course's kit cannot have it. Such a folder also gets the libraries \
+that this clone has compiled, which shortens its first run.
 
 A kit records its course (--course) and its version, which is the time of your last commit. `cargo lab update` refuses \
 a kit that is older or belongs to another course. To publish an update into the folder that students clone, repeat the \
@@ -59,8 +59,12 @@ command with --update. If that would add a solution, the command asks first. Wit
 proceeds, and ends with a warning and the command that undoes it. An update names the skeletons that it changes, \
 and says how students should take it.
 
+The files in the folder for-students, such as a syllabus, go to the top of the kit. Each release lists the files that \
+your course adds, the committed files that students do not get, and the stages whose `todo!`s are gone.
+
 Nothing is written if a file of the kit contains an answer that you have not asked for, even in a comment or an \
-archive. To release such a file, for example a test double, add its path to staff/release-allow.txt.
+archive. To release such code, for example a test double, review it, and copy the line that the refusal \
+prints to staff/release-allow.txt. That line covers only this code.
 
 Untracked backups, and untracked Rust files that a lab does not compile, are left out. Every other untracked file \
 is named, and so is every committed backup.
@@ -83,7 +87,7 @@ pub(crate) struct ReleaseArguments {
     /// Include the reference for the labs that LAB builds on, for a course that starts at LAB.
     #[arg(long, value_name = "LAB", conflicts_with_all = ["with_reference_raft", "with_reference_kv"])]
     start_at: Option<String>,
-    /// Release the students' files as they are in this kit, even if they differ from the skeletons.
+    /// Release the students' files as they are in this kit, even if they have answers. Each answer is named.
     #[arg(long)]
     as_it_is: bool,
     /// Include the answers to stages 2A to 3B, for self-study.
@@ -121,7 +125,10 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
     };
     let model = requested_answers(kit, arguments, &course)?;
     let local = published.as_ref().map(|old| update::local_changes(&place, old)).transpose()?;
-    let mut files = checked_files(catalog, kit, start, arguments.as_it_is, local.unwrap_or_default())?;
+    let repository = Repository::open(kit.root());
+    let mut files =
+        checked_files(catalog, kit, &repository, start, arguments.as_it_is, local.unwrap_or_default())?;
+    repository.caveat().into_iter().filter(|_| course != Course::Unnamed).for_each(say);
     // They are added after the checks, which therefore cover every other file.
     if let Some(model) = model {
         files = lab::kit::answers::include(files, model);
@@ -129,8 +136,9 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
     let note = labrelease::note_on_answers(&files);
     let identity = Identity { course, version: version_of(kit) };
     let files = pristine::complete(identity.stamp(files));
+    check_size(&files)?;
     if let Some(old) = &published {
-        // Without these options, `checked_files` has checked that the kit has only skeletons.
+        // Without these options, `checked_files` accepts only reviewed answers.
         let solved =
             if start.is_some() || arguments.as_it_is { solutions::added(old, &files) } else { Vec::new() };
         let is_intended = solved.is_empty() || (!arguments.force && solutions::confirm(&solved)?);
@@ -146,14 +154,10 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
         Some(pack) => Output::Kit.write(&place, pack(&files))?,
         None => labrelease::write(&place, &files)?,
     }
-    let given = match &start.map(dependencies).unwrap_or_default()[..] {
-        [] => String::new(),
-        [lab] => format!(", including the reference {}", lab.title),
-        [others @ .., last] => {
-            let others: Vec<&str> = others.iter().map(|lab| lab.id.as_str()).collect();
-            format!(", including the reference for labs {} and {}", others.join(", "), last.id)
-        }
-    };
+    if arguments.with_answers && pack.is_none() {
+        prebuilt::seed(kit, &place);
+    }
+    let given = describe_given(start);
     let next = match pack {
         Some(_) => format!("Unpack it, and run `cargo lab` in the folder `{FOLDER}`"),
         None => "Run `cargo lab` in that folder".into(),
@@ -163,6 +167,35 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
         named.display(),
         files.len(),
     ));
+    Ok(())
+}
+
+/// Names the reference that a kit includes, as the end of a sentence.
+fn describe_given(start: Option<&Lab>) -> String {
+    match &start.map(dependencies).unwrap_or_default()[..] {
+        [] => String::new(),
+        [lab] => format!(", including the reference {}", lab.title),
+        [others @ .., last] => {
+            let others: Vec<&str> = others.iter().map(|lab| lab.id.as_str()).collect();
+            format!(", including the reference for labs {} and {}", others.join(", "), last.id)
+        }
+    }
+}
+
+/// Checks that `cargo lab update` will accept the kit. An archive has each file twice, counting the pristine copy.
+fn check_size(files: &Files) -> Result<(), Error> {
+    let (size, limit) = (files[pristine::ORIGINAL].len() as u64, archive::SIZE_MAX);
+    let advice = "Publish large files, such as recordings, elsewhere.";
+    if size > limit {
+        let sizes =
+            format!("the kit has {} MiB, but `cargo lab update` accepts at most {}", size >> 20, limit >> 20);
+        return Err(Error::Usage(format!("{sizes}\n{advice}\nnothing was written")));
+    }
+    if size > limit / 2 {
+        say(&format!(
+            "warning: `cargo lab update` accepts a kit of this size only as a folder or a zip\n{advice}"
+        ));
+    }
     Ok(())
 }
 
@@ -191,62 +224,52 @@ fn requested_answers(
 fn checked_files(
     catalog: &Catalog,
     kit: &Kit,
+    repository: &Repository<'_>,
     start: Option<&Lab>,
     as_it_is: bool,
     mut local: Files,
 ) -> Result<Files, Error> {
     let progress = Progress::new("checking the kit's files");
     let skeletons = read_files(kit, &progress)?;
-    let allowed = Requested::by_course(kit.root()).map_err(unwritten)?;
-    let (detector, mut requested) = (answers::detector(kit, &skeletons)?, allowed.clone());
-    if !as_it_is {
-        labrelease::check(&skeletons)?;
-    }
+    let requested = Requested::by_course(kit.root()).map_err(unwritten)?;
+    let detector = answers::detector(kit, &skeletons)?;
     let mut files = skeletons.clone();
     if let Some(start) = start {
         files = starting_at(catalog, kit, start, files)?;
-        requested
-            .add(files.keys().filter(|path| is_graded(path) && files.get(*path) != skeletons.get(*path)));
-    }
-    if as_it_is {
-        let own = files.iter().filter(|(path, _)| is_graded(path) && !requested.covers(path));
-        let found = answers::list(&detector, own);
-        if !found.is_empty() {
-            let warning = format!("warning: with --as-it-is, students get this code:\n{}", found.trim_end());
-            progress.make_room(|| say(&warning));
-        }
-        requested.add(files.keys().filter(|path| is_graded(path)));
     }
     let released = Catalog::read(&catalog_text(&files))?;
-    let check_content = |files: &Files, requested: &Requested| {
+    let check_content = |files: &Files, as_it_is: bool| {
         let contents = Contents::of(files);
-        answers::check(&detector, &contents, requested)?;
-        check_no_markers(&contents.files, requested)?;
-        test_functions::check_hidden(catalog, &released, &contents.files)
+        let warning = answers::check(&detector, &contents, &requested, as_it_is)?;
+        test_functions::check_hidden(catalog, &released, &contents.files).map(|()| warning)
     };
+    let refusal = |why| Error::Usage(format!("{why}\nnothing was written"));
+    // The reference for the labs before `start` has been asked for.
+    let mut own = files.clone();
+    own.retain(|path, content| !is_graded(path) || skeletons.get(path) == Some(content));
+    let mut warnings = check_content(&own, as_it_is).map_err(refusal)?;
+    test_functions::check(&released, &files).map_err(refusal)?;
+    book::adapt(&released, &mut files);
+    let files = repository.install(files).map_err(refusal)?;
     // An update that was killed has already written some of the new files.
     local.retain(|path, content| files.get(path) != Some(content));
-    check_content(&files, &requested)
-        .and_then(|()| test_functions::check(&released, &files))
-        .and_then(|()| {
-            check_content(&local, &allowed).map_err(|why| format!("in the folder to update,\n{why}"))
-        })
-        .map_err(|why| Error::Usage(format!("{why}\nnothing was written")))?;
+    warnings +=
+        &check_content(&local, false).map_err(|why| refusal(format!("in the folder to update,\n{why}")))?;
+    let advice = format!(
+        "warning: `cargo lab update` will not deliver your edits of these files in the\npublished \
+         folder; make them in this kit, or in its {COURSE_FILES}/:"
+    );
+    warnings += &list(&advice, local.keys());
     drop(progress);
+    terminal::put(repository.changes(&own).map_err(unwritten)?);
+    let gone = tasks::missing_todos(&files)
+        .into_iter()
+        .map(|(stage, gone, all)| format!("{stage}: {gone} of {all}"));
+    terminal::put(list("These stages have `todo!`s that are gone:", gone));
+    terminal::put(list("Students get these added functions:", tasks::helpers(&own)));
     describe_course(catalog, &released, start);
-    book::adapt(&released, &mut files);
+    eprint!("{warnings}");
     Ok(files)
-}
-
-/// Checks the places in which markers are not applied, such as archives.
-fn check_no_markers(files: &Files, requested: &Requested) -> Result<(), String> {
-    let mut checked = files.iter().filter(|(path, _)| !requested.covers(path));
-    match checked.find_map(|(path, content)| Some((path, student_kit::find_marker(content)?))) {
-        Some((path, line)) => Err(format!(
-            "{path}, line {line}: a marker has no effect in this file\nRemove it, and the lines that it should hide."
-        )),
-        None => Ok(()),
-    }
 }
 
 /// Lists the hidden tests, and warns about stages that are needed but left out.
@@ -305,6 +328,7 @@ fn read_files(kit: &Kit, progress: &Progress) -> Result<Files, Error> {
     let (files, untracked) = student_kit::files_and_untracked(kit.root()).map_err(unwritten)?;
     for (title, paths) in [
         ("left out these untracked backups and uncompiled sources:", untracked.left_out),
+        ("left out these files, which only hidden code uses:", untracked.hidden),
         ("warning: these files are not in Git, but students will get them:", untracked.included),
         ("warning: these backups are in Git, so students will get them:", untracked.committed_backups),
     ] {
@@ -364,23 +388,17 @@ type Packer = fn(&Files) -> Vec<u8>;
 fn packer(place: &Path) -> Option<Packer> {
     let name = place.file_name()?.to_str()?;
     if name.ends_with(".tar.gz") || name.ends_with(".tgz") {
-        Some(|files| archive::gzip(&archive::tar(&in_folder(files))))
+        Some(|files| archive::gzip(&in_folder(files, |files, modes| archive::tar_with_modes(files, modes))))
     } else if name.ends_with(".zip") {
-        Some(zip)
+        Some(|files| in_folder(files, |files, modes| zip(files, modes)))
     } else {
         None
     }
 }
 
-fn in_folder(files: &Files) -> BTreeMap<String, Vec<u8>> {
-    files.iter().map(|(path, content)| (format!("{FOLDER}/{path}"), content.clone())).collect()
-}
-
-fn zip(files: &Files) -> Vec<u8> {
-    let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
-    for (path, content) in in_folder(files) {
-        let started = archive.start_file(path, SimpleFileOptions::default());
-        started.and_then(|()| Ok(archive.write_all(&content)?)).expect("writing to memory cannot fail");
-    }
-    archive.finish().expect("writing to memory cannot fail").into_inner()
+/// Packs a kit with `pack`, inside the folder [`FOLDER`].
+fn in_folder(files: &Files, pack: impl Fn(&Files, &dyn Fn(&str) -> bool) -> Vec<u8>) -> Vec<u8> {
+    let executables = executables::of(files);
+    let moved = files.iter().map(|(path, content)| (format!("{FOLDER}/{path}"), content.clone())).collect();
+    pack(&moved, &|path| executables.contains(&path[FOLDER.len() + 1..]))
 }

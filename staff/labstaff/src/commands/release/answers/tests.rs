@@ -20,6 +20,14 @@ const OWN: &str = "fn request_vote(&self, mut args: RequestVoteArgs) -> RequestV
 }
 ";
 
+const LOCK: &str = "let mut state = self.state.lock();\n";
+
+const HELPERS: &str = "fn majority(servers: usize) -> usize { servers / 2 + 1 }
+fn describe(log: &[Entry]) -> String {
+    log.iter().map(|entry| entry.term.to_string()).collect::<Vec<_>>().join(\" \")
+}
+";
+
 static STUDENT_KIT: LazyLock<Files> = LazyLock::new(|| student_kit::files(kit().root()).unwrap());
 
 fn text(path: &str) -> String {
@@ -38,7 +46,9 @@ fn refusal_with(path: &str, content: impl AsRef<[u8]>, requested: &Requested) ->
         let files = STUDENT_KIT.clone().into_iter().chain(file.clone()).collect();
         detector(&kit(), &files).unwrap()
     });
-    check(changed.as_ref().unwrap_or(&UNCHANGED), &Contents::of(&file), requested).err().unwrap_or_default()
+    check(changed.as_ref().unwrap_or(&UNCHANGED), &Contents::of(&file), requested, false)
+        .err()
+        .unwrap_or_default()
 }
 
 fn refusal(path: &str, content: impl AsRef<[u8]>) -> String {
@@ -106,7 +116,7 @@ fn an_unknown_answer_is_found_by_what_it_defines() {
         (RAFT, before_todo(&format!("/* {body} */"))),
         (RAFT, before_todo(&body)),
     ] {
-        assert!(refusal(path, &content).contains(" has code for `request_vote`\n"), "{content}");
+        assert!(refusal(path, &content).contains(" has code for `request_vote` (2A)\n"), "{content}");
     }
     for name in ["RaftServer", "labkv::KvClient", "KvLock", "ShardService"] {
         let refusal = refusal("tests/a.rs", format!("\nimpl<T> {name} for Mine<T> {{ fn get() {{}} }}"));
@@ -155,6 +165,25 @@ fn a_courses_own_files_are_not_answers() {
     for (path, content) in [
         (RAFT, text(RAFT).replace("todo!(\"2A: grant", advice).into()),
         ("tests/helper.rs", format!("impl Probe {{\n{OWN}}}").into()),
+        (RAFT, (text(RAFT) + HELPERS).into()),
+        (
+            RAFT,
+            text(RAFT)
+                .replace(
+                    "todo!(\"2A: grant",
+                    &format!("{LOCK}state.observe_term(args.term);\ntodo!(\"2A: grant"),
+                )
+                .into(),
+        ),
+        (
+            "handouts/outline.md",
+            format!(
+                "{}\n{LOCK}RequestVoteReply {{ term: ..., vote_granted: ... }}\n}}",
+                OWN.lines().next().unwrap()
+            )
+            .into(),
+        ),
+        ("handouts/staff.csv", b"Name,Email,Office\nA,a@example.edu,1\n".to_vec()),
         ("handouts/skeleton.txt", kit_file(RAFT)),
         ("handouts/a.md", b"Add it to `impl RaftServer for Raft`:\n```\nfn a() {}\n```".to_vec()),
         ("handouts/slides.pptx", zip(&[("slide1.xml", b"<p>Raft</p>")])),
@@ -170,4 +199,62 @@ fn only_the_requested_paths_may_have_answers() {
     let is_released = |path| refusal_with(path, OWN, &requested).is_empty();
     let paths = ["tests/double.rs", "handouts/week3/a.md", "tests/double.rs.txt", "handouts/week30.md"];
     assert_eq!(paths.map(is_released), [true, true, false, false]);
+}
+
+#[test]
+fn gradebooks_are_not_released() {
+    for table in [
+        "name,status,points,max_points,2a,note\nann,graded,1,1,1,\n",
+        "\u{feff}Student;ID;Labs\r\n    Points Possible;;100\r\n",
+        "First name\tLast name\tAssignment: Lab 2 (Real)\nA\tB\t-\n",
+    ] {
+        for content in [table.into(), encode(table, Encoding::Utf16 { little: true })] {
+            assert!(refusal("handouts/a.txt", content).contains("students' grades"), "{table}");
+        }
+    }
+}
+
+/// The model solution after each stage.
+fn stages() -> Vec<String> {
+    lab::kit::answers::Model::parse(&text(&format!("staff/answers/{RAFT}"))).unwrap().after_each_stage()
+}
+
+#[test]
+fn an_entry_covers_only_what_was_reviewed() {
+    let stages = stages();
+    let chapter = format!("```\n{OWN}```\n");
+    for (path, reviewed, beyond) in [
+        (RAFT, &stages[0], stages[1].clone()),
+        (RAFT, &stages[0], stages[0].clone() + &OWN.replace("request_vote", "decide")),
+        ("handouts/a # b.md", &chapter, chapter.clone() + &text("staff/solutions/raft/election.rs")),
+        ("handouts/a.md", &chapter, chapter.replace("let granted", "step_down(); let granted")),
+        ("handouts/a.md", &chapter, chapter.clone() + "<!-- release: omit start -->"),
+    ] {
+        let refusal = refusal(path, reviewed);
+        let requested = Requested::parse(refusal.split_once("allow.txt:").unwrap().1);
+        assert_eq!(
+            refusal_with(path, from_windows(format!("// Read this.\n{reviewed}").as_bytes()), &requested),
+            ""
+        );
+        assert_ne!(refusal_with(path, beyond, &requested), "");
+        assert_ne!(refusal_with("handouts/elsewhere.md", reviewed, &requested), "");
+    }
+}
+
+#[test]
+fn a_blanket_exception_names_all_that_it_releases() {
+    let files = Files::from([
+        (RAFT.into(), stages().remove(2).into()),
+        ("handouts/a.md".into(), b"<!-- release: omit start -->\n<!-- release: omit stop -->".into()),
+        ("handouts/old.json".into(), kit_file("staff/released/grades/grades.json")),
+    ]);
+    let (detector, requested) =
+        (detector(&kit(), &STUDENT_KIT).unwrap(), Requested::parse("handouts\nlabraft"));
+    assert!(check(&detector, &Contents::of(&files), &requested, false).is_err());
+    let warning = check(&detector, &Contents::of(&files), &requested, true).unwrap().replace("\n      ", " ");
+    for part in
+        ["`get_state` (2A)", "`start` (2B)", "`persist` (2C)", "line 2 has a marker", "students' grades"]
+    {
+        assert!(warning.contains(part), "{part}: {warning}");
+    }
 }
