@@ -11,7 +11,7 @@ use super::unpack::Contents;
 const LISTED_MAX: usize = 20;
 
 /// Stands for the branches in a file that cannot be read.
-const UNKNOWN: &str = "(unreadable refs)";
+pub(super) const UNKNOWN: &str = "(unreadable refs)";
 
 /// Removes Git's files from `contents`. Returns the branches and stashes that are at another commit than `HEAD`.
 pub(super) fn take_from(contents: &mut Contents) -> Vec<String> {

@@ -5,12 +5,14 @@ use std::collections::BTreeSet;
 use lab::picture::page_name;
 use lab::show;
 use labgrading::Class;
+use labtrace::report::SectionKind;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::hidden_tests;
 use super::outcome::{NotBuilt, SubmissionOutcome};
 use super::report::{Report, Score};
+use super::unfinished::Unfinished;
 
 /// The version marker of a result file.
 pub(super) const SCHEMA: &str = "raftlab/submission/1";
@@ -30,6 +32,7 @@ pub(super) struct Details {
     featured: Option<Vec<String>>,
     /// The IDs of the tests that scored more in the previous result.
     pub(super) regressions: Vec<String>,
+    pub(super) unfinished: Unfinished,
 }
 
 /// One test, as [`show::tests_json`] writes it.
@@ -43,7 +46,10 @@ pub(super) struct TestDetails {
     /// `None` if the submission was not built.
     pub(super) passed: Option<bool>,
     pub(super) class: Option<Class>,
-    cause: Option<String>,
+    pub(super) cause: Option<String>,
+    /// The text of the violated rule.
+    pub(super) rule: Option<String>,
+    pub(super) hidden: bool,
     pub(super) summary: Option<String>,
     pub(super) report: Option<String>,
     pub(super) failed_seed: Option<u64>,
@@ -55,6 +61,12 @@ pub(super) struct Run {
     pub(super) seed: u64,
 }
 
+impl TestDetails {
+    pub(super) fn has_report(&self) -> bool {
+        !matches!(self.class, None | Some(Class::NotStarted | Class::NotJudged))
+    }
+}
+
 impl Details {
     /// The failures to show on the feedback page.
     pub(super) fn featured(&self) -> Vec<&TestDetails> {
@@ -62,10 +74,9 @@ impl Details {
             return ids.iter().filter_map(|id| self.tests.iter().find(|test| test.id == *id)).collect();
         }
         // An earlier release recorded its choice only by drawing diagrams.
-        let has_failed =
-            |test: &&TestDetails| !matches!(test.class, None | Some(Class::NotStarted | Class::NotJudged));
+
         let (mut failed, mut causes) =
-            (Vec::from_iter(self.tests.iter().filter(has_failed)), BTreeSet::new());
+            (Vec::from_iter(self.tests.iter().filter(|test| test.has_report())), BTreeSet::new());
         failed.sort_by_key(|test| self.diagram(test).is_none());
         failed.retain(|test| causes.insert(&test.cause));
         failed
@@ -91,13 +102,20 @@ pub(super) fn to_json(
     object["pages"] = pages.into();
     object["regressions"] = before.map(|before| regressions(before, report)).unwrap_or_default().into();
     match outcome {
-        SubmissionOutcome::Graded { grades, not_built, .. } => {
+        SubmissionOutcome::Graded { grades, not_built, unfinished, .. } => {
             let mut tests = show::tests_json(grades);
             for (test, grade) in tests.iter_mut().zip(&grades.0) {
-                if let Some(report) = grade.report().filter(|_| hidden.contains(&grade.test.id)) {
+                let Some(report) = grade.report() else { continue };
+                let rule = report.sections.iter().find(|section| section.kind == SectionKind::Checked);
+                test["rule"] = rule.map(|section| &*section.title).into();
+                if hidden.contains(&grade.test.id) {
+                    test["hidden"] = true.into();
                     test["report"] = hidden_tests::report(report).into();
                 }
             }
+            let is_unbuilt = |test: &&Score| grades.0.iter().all(|grade| grade.test.id != test.id);
+            tests.extend(report.tests.iter().filter(is_unbuilt).map(|test| json!(test)));
+            object["unfinished"] = json!(unfinished);
             object["tests"] = tests.into();
             object["featured"] = show::telling(grades).iter().map(|grade| &*grade.test.id).collect();
             if let Some(NotBuilt { lab, errors }) = not_built {

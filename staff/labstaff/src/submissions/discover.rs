@@ -125,6 +125,12 @@ pub(crate) fn is_merged(places: &[PathBuf]) -> bool {
     places.iter().any(|place| prefix(place) != prefix(&places[0]))
 }
 
+/// The name of a submission's archive, or else of a source file, or else of any file. `None` for a folder.
+pub(crate) fn main_file(places: &[PathBuf]) -> Option<String> {
+    let names = places.iter().filter(|path| path.is_file()).map(|path| file_name(path));
+    names.min_by_key(|name| (!unpack::has_archive_extension(name), !name.ends_with(".rs")))
+}
+
 /// Checks that a submission's name can be used for its result files.
 pub(crate) fn checked(name: String, place: &Path) -> Result<String, Error> {
     if place.file_name().is_some_and(|name| name.to_str().is_none()) || name.len() > NAME_MAX {

@@ -23,6 +23,7 @@ use super::outcome::{NotBuilt, Refused, Status, SubmissionOutcome};
 use super::plan::Plan;
 use super::report::{Protection, Report};
 use super::submission::Submission;
+use super::unfinished::Unfinished;
 use super::{kit_hash, summary};
 use crate::stderr::say;
 
@@ -253,7 +254,7 @@ impl<'a> Grader<'a> {
 
     fn build_and_run(&self, submission: &Submission) -> Result<SubmissionOutcome, Error> {
         self.tree.lay_over(&overlay(submission))?;
-        as_far_as_built(self.tests.clone(), |tests| self.run(tests))
+        as_far_as_built(submission, self.tests.clone(), |tests| self.run(tests))
     }
 
     /// Builds the code in the work tree, and runs `tests` on it.
@@ -381,6 +382,7 @@ impl BuildMarker {
 
 /// Grades as many labs as can be built: after each failed build, the highest lab is dropped.
 fn as_far_as_built(
+    submission: &Submission,
     mut tests: Vec<&Test>,
     run: impl Fn(&[&Test]) -> Result<Ran, Error>,
 ) -> Result<SubmissionOutcome, Error> {
@@ -388,7 +390,8 @@ fn as_far_as_built(
     loop {
         let refused = match run(&tests)? {
             Ran::Graded { grades, source, changed } => {
-                return Ok(SubmissionOutcome::Graded { grades, source, not_built, changed });
+                let unfinished = Box::new(Unfinished::of(submission, &grades));
+                return Ok(SubmissionOutcome::Graded { grades, source, not_built, changed, unfinished });
             }
             Ran::Refused(refused) => refused,
         };
@@ -472,7 +475,7 @@ mod tests {
                     false => Ran::Graded { grades: Grades(Vec::new()), source: String::new(), changed: None },
                 })
             };
-            match as_far_as_built(tests.clone(), run).unwrap() {
+            match as_far_as_built(&Submission::default(), tests.clone(), run).unwrap() {
                 SubmissionOutcome::Graded { not_built, .. } => {
                     not_built.map_or("none".into(), |first| first.lab)
                 }

@@ -36,6 +36,7 @@ pub(crate) mod review;
 pub(crate) mod samples;
 pub(crate) mod submission;
 pub(crate) mod summary;
+mod unfinished;
 pub(crate) mod unpack;
 pub(crate) mod unstarted;
 #[cfg(test)]

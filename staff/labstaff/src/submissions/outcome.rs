@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use lab::run::grade::Grades;
 use serde::{Deserialize, Serialize};
 
+use super::unfinished::Unfinished;
+
 /// The outcome of a submission.
 pub(crate) enum SubmissionOutcome {
     /// It was built and run.
@@ -16,6 +18,7 @@ pub(crate) enum SubmissionOutcome {
         not_built: Option<NotBuilt>,
         /// A kit file that changed during the run.
         changed: Option<PathBuf>,
+        unfinished: Box<Unfinished>,
     },
     /// It was not built.
     Refused(Refused),

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::details::{self, Details};
-use super::feedback::{self, FEEDBACK};
+use super::feedback::{FEEDBACK, Scaling, feedback, transcript};
 use super::hidden_seeds::KEPT;
 use super::plan::{PLAN, Plan};
 use super::report::Report;
@@ -25,7 +25,7 @@ pub(crate) const SUMMARY: &str = "grades";
 /// The version marker of the summary.
 pub(super) const SUMMARY_SCHEMA: &str = "raftlab/class/1";
 
-/// The files that every result has: its data, its feedback as text, and its feedback page.
+/// The files that every result has: its data, its transcript, and its feedback page.
 pub(super) fn result_files(name: &str) -> [String; 3] {
     [format!("{name}.json"), format!("{name}.txt"), format!("{name}/{FEEDBACK}")]
 }
@@ -90,8 +90,10 @@ fn adopt_result(out: &Folder, name: &str) -> Result<(), Error> {
     }
     // A result with this field has everything that its feedback shows, so edits to either can be detected.
     let is_complete = json.get("regressions").is_some();
-    let mut files =
-        vec![(text, feedback::text(&report, &details)), (page, feedback::page(&report, &details))];
+    let mut files = vec![
+        (text, transcript(&report, &details)),
+        (page, feedback(&report, &details, Scaling::default()).html()),
+    ];
     files.retain(|(file, rendered)| !is_complete || read(file) == rendered.as_bytes());
     if files.is_empty() {
         return Ok(());
@@ -113,13 +115,38 @@ fn adopt(out: &Folder, name: &str, is_ours: impl FnOnce(&[u8]) -> bool) -> Resul
     Ok(())
 }
 
-/// True for a result, a summary or a generated secret, whatever its name.
+/// True for a result, a summary, a gradebook or a generated secret, whatever its name.
 pub(crate) fn is_confidential(content: &[u8]) -> bool {
     let has_schema = |json: Value| json["schema"] == SUMMARY_SCHEMA || json["schema"] == details::SCHEMA;
     // A kit has megabytes of other JSON, which takes long to parse.
     let has_key = || str::from_utf8(content).is_ok_and(|text| text.contains("\"schema\""));
     let may_be_result = content.trim_ascii_start().starts_with(b"{") && has_key();
-    is_generated_secret(content) || (may_be_result && serde_json::from_slice(content).is_ok_and(has_schema))
+    is_generated_secret(content)
+        || is_class_table(content)
+        || (may_be_result && serde_json::from_slice(content).is_ok_and(has_schema))
+}
+
+/// True for a table from `cargo lab export` or a course system. A list of names alone may be that of the staff.
+fn is_class_table(content: &[u8]) -> bool {
+    const TITLES: [&str; 9] = [
+        "max_points",
+        "days_late",
+        "sis user id",
+        "sis login id",
+        "orgdefinedid",
+        "github_id",
+        "maximum grade",
+        "(real)",
+        "[total pts",
+    ];
+    let head = String::from_utf8_lossy(&content[..content.len().min(4096)]).replace('\0', "").to_lowercase();
+    let mut rows = head.split(['\r', '\n']).filter(|line| !line.trim().is_empty() && !line.contains("sep="));
+    let Some((titles, first)) = rows.next().zip(rows.next()) else { return false };
+    let is_table =
+        [',', ';', '\t'].iter().any(|separator| titles.contains(*separator) && first.contains(*separator));
+    is_table
+        && !titles.starts_with(['/', '#', '{'])
+        && (TITLES.iter().any(|title| titles.contains(title)) || first.contains("points possible"))
 }
 
 /// True for a line with a token from `lab::os::nonce`.

@@ -86,6 +86,9 @@ pub(crate) struct Assignment {
     pub(crate) inputs: BTreeMap<String, String>,
     /// See [`Author::is_merged`].
     pub(crate) merged: BTreeSet<String>,
+    /// For each submission that is not a folder, the name of its main file in the download.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) uploads: BTreeMap<String, String>,
     /// For each submission, its files that equal a public answer, with that answer's path.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) copies: BTreeMap<String, BTreeMap<String, String>>,

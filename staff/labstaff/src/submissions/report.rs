@@ -27,6 +27,9 @@ pub(crate) struct Report {
     percent_off: u32,
     #[serde(default)]
     taken_off: String,
+    /// The parts of `percent_off`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    penalties: Vec<Penalty>,
     /// The maximum points across all applicable tests.
     pub(crate) max_points: u32,
     /// The tests that do not apply, because the servers use their own message types.
@@ -60,7 +63,7 @@ pub(crate) struct Report {
     #[serde(flatten)]
     pub(crate) provenance: Provenance,
     /// The policy from which `points` were computed.
-    policy: Option<Policy>,
+    pub(super) policy: Option<Policy>,
     pub(crate) look_at: Vec<Line>,
     pub(crate) stages: Vec<Score>,
     pub(crate) tests: Vec<Score>,
@@ -114,6 +117,23 @@ pub(crate) struct Score {
     pub(crate) class: Option<Class>,
 }
 
+/// A deduction, as a percentage of the points earned.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(super) struct Penalty {
+    pub(super) reason: String,
+    pub(super) percent: u32,
+}
+
+impl Score {
+    pub(super) fn stage(&self) -> &str {
+        self.id.split("::").next().unwrap_or_default()
+    }
+
+    pub(super) fn lost(&self) -> u32 {
+        self.points.map_or(0, |points| self.max_points.saturating_sub(points))
+    }
+}
+
 impl Left {
     /// The file name, plus the reason if it is not obvious.
     pub(crate) fn describe(&self) -> String {
@@ -164,6 +184,7 @@ impl Report {
             points: tests.iter().map(|test| test.points).sum(),
             percent_off: 0,
             taken_off: String::new(),
+            penalties: Vec::new(),
             max_points: tests.iter().map(|test| test.max_points).sum(),
             not_judged: grades.map(Grades::not_judged).unwrap_or_default(),
             source,
@@ -204,12 +225,43 @@ impl Report {
         let HandedIn { days_late, attempts } = handed_in;
         self.policy = Some(*policy);
         self.percent_off = policy.percent_off(days_late, attempts);
-        let points: Option<u32> = self.tests.iter().map(|test| test.points).sum();
-        self.points = points.map(|points| points - points * self.percent_off / 100);
+        self.points = self.earned().map(|points| points - points * self.percent_off / 100);
+        let for_lateness = policy.percent_off(days_late, 0);
+        self.penalties = vec![
+            Penalty {
+                reason: format!("Late days ({days_late}, with {} free)", policy.free_late_days),
+                percent: for_lateness,
+            },
+            Penalty {
+                reason: format!("Attempts ({attempts}, with {} free)", policy.free_attempts),
+                percent: self.percent_off - for_lateness,
+            },
+        ];
+        self.penalties.retain(|penalty| penalty.percent > 0);
         self.taken_off = match self.percent_off {
             0 => String::new(),
             percent => format!("{percent} % off (days late: {days_late}, attempts: {attempts})"),
         };
+    }
+
+    /// The points before penalties.
+    pub(super) fn earned(&self) -> Option<u32> {
+        self.tests.iter().map(|test| test.points).sum()
+    }
+
+    /// The penalties. Earlier releases recorded only their sum.
+    pub(super) fn penalties(&self) -> Vec<Penalty> {
+        match self.penalties[..] {
+            [] if self.percent_off > 0 => {
+                vec![Penalty { reason: "Late days and attempts".into(), percent: self.percent_off }]
+            }
+            _ => self.penalties.clone(),
+        }
+    }
+
+    /// The points of all tests, including those that do not apply to the submission.
+    pub(super) fn full_points(&self) -> u32 {
+        self.max_points + self.not_judged.points
     }
 
     /// The status and the note.
@@ -287,7 +339,7 @@ fn lines_to_look_at(submission: &Submission) -> Vec<Line> {
 
 /// Sums the points for a stage; `None` if none of its tests were requested.
 fn sum(stage: &str, tests: &[Score]) -> Option<Score> {
-    let of_stage = || tests.iter().filter(|test| test.id.split_once("::").is_some_and(|(id, _)| id == stage));
+    let of_stage = || tests.iter().filter(|test| test.stage() == stage);
     of_stage().next()?;
     Some(Score {
         id: stage.into(),
@@ -362,6 +414,11 @@ fn first_error(errors: &str) -> String {
         Some(place) => format!("{what} ({place})"),
         None => what.into(),
     }
+}
+
+/// Converts a grade to a scale that ends at `maximum`, rounded to two decimals.
+pub(crate) fn scale(points: u32, max_points: u32, maximum: f64) -> f64 {
+    (f64::from(points) / f64::from(max_points) * maximum * 100.0).round() / 100.0
 }
 
 pub(crate) fn out_of(points: Option<u32>, max_points: u32) -> String {

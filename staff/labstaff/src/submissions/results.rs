@@ -17,11 +17,12 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use super::details::{self, Details, TestDetails};
+use super::feedback::{Document, Scaling, feedback, transcript};
 use super::outcome::{Status, SubmissionOutcome};
 use super::ownership::{self, SUMMARY, SUMMARY_SCHEMA};
 use super::plan::Plan;
 use super::report::Report;
-use super::{changes, feedback, hidden_seeds, review, summary, unstarted};
+use super::{changes, hidden_seeds, review, summary, unstarted};
 use crate::stderr::{folded, say, shortened};
 
 /// Removes an earlier run's summary, so that it cannot be mistaken for this run's after an interruption. With
@@ -53,6 +54,12 @@ pub(crate) fn first_hidden_seeds(out: &Path, name: &str) -> BTreeMap<String, u64
         Some((test.id, hidden.min()?))
     };
     read_as::<Details>(out, name).unwrap_or_default().tests.into_iter().filter_map(first).collect()
+}
+
+/// The feedback on a graded submission.
+pub(crate) fn feedback_on(out: &Path, name: &str, scaling: Scaling) -> Result<Document, Error> {
+    let (report, details) = read(out, name).zip(read_as(out, name)).ok_or_else(|| damaged(name))?;
+    Ok(feedback(&report, &details, scaling))
 }
 
 fn read_as<T: DeserializeOwned>(out: &Path, name: &str) -> Option<T> {
@@ -195,8 +202,8 @@ pub(crate) fn amend(
 fn save(out: &Folder, plan: &Plan, name: &str, report: &Report, object: &Value) -> Result<(), Error> {
     let details = Details::deserialize(object).map_err(|_| damaged(name))?;
     let [data, text, page] = ownership::result_files(name);
-    out.write(&page, feedback::page(report, &details))?;
-    out.write(&text, feedback::text(report, &details))?;
+    out.write(&page, feedback(report, &details, Scaling::default()).html())?;
+    out.write(&text, transcript(report, &details))?;
     let stored = last_grade(out.path(), plan, name);
     // This file is written last because it marks the submission as graded.
     out.write(&data, pretty(object))?;
@@ -228,10 +235,11 @@ fn write_pages(
     hidden: &BTreeSet<String>,
 ) -> Result<Vec<String>, Error> {
     ownership::diagrams(out, submission).iter().try_for_each(|old| out.remove(old))?;
-    let SubmissionOutcome::Graded { grades, .. } = outcome else { return Ok(Vec::new()) };
+    let SubmissionOutcome::Graded { grades, unfinished, .. } = outcome else { return Ok(Vec::new()) };
     let mut telling = show::telling(grades);
     // A diagram would show a hidden test's whole run, and a command that students cannot use.
     telling.retain(|grade| !hidden.contains(&grade.test.id));
+    telling.retain(|grade| !unfinished.includes(grade.test.stage()) || unfinished.is_next(&grade.test.id));
     let traces = telling.iter().filter_map(|grade| Some((grade, grade.trace()?)));
     let mut names = Vec::new();
     for (grade, trace) in traces.take(count) {

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use labgrading::Class;
 
+use super::branches;
 use super::build_doubt::{BuildDoubt, newer};
 use super::hidden_seeds::KEPT;
 use super::outcome::Status;
@@ -38,10 +39,15 @@ pub(crate) fn notes(plan: &Plan, out: &Path, name: &str, report: &Report) -> Vec
     let is_unstarted = report.status == Status::NothingToGrade
         || report.tests.iter().any(|test| test.class == Some(Class::NotStarted));
     if is_unstarted && !report.other_branches.is_empty() {
-        let branches = shortened(&report.other_branches);
+        let branches = match &report.other_branches[..] {
+            [only] if only == branches::UNKNOWN => {
+                "and the branches of its Git repository could not be checked".into()
+            }
+            names => format!("but its Git repository has other branches: {}", shortened(names)),
+        };
         add(
             format!(
-                "work is not started, but its Git repository has other branches: {branches}. If the work is on one of \
+                "work is not started, {branches}. If the work is on one of \
                  them, replace the submission with the files of that branch, and run:"
             ),
             regrade.in_place("cargo"),

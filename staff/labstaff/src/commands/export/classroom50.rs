@@ -49,6 +49,7 @@ fn test(test: &TestResult) -> Value {
         "passed": test.passed,
         "score": test.points,
         "max-score": test.max_points,
+        "output": test.report(),
     })
 }
 
@@ -64,7 +65,10 @@ mod tests {
         assert_eq!((&result["score"], &result["max-score"]), (&3.into(), &5.into()));
         assert_eq!(
             result["tests"][1],
-            json!({"test-name": "2a::re_election", "passed": false, "score": 0, "max-score": 2})
+            json!({
+                "test-name": "2a::re_election", "passed": false, "score": 0, "max-score": 2,
+                "output": examples()[0].tests[1].report(),
+            })
         );
     }
 

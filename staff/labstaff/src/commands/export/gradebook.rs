@@ -50,6 +50,13 @@ pub(crate) struct GradebookArguments {
     names: Option<PathBuf>,
 }
 
+/// A gradebook with one column filled in.
+pub(super) struct Filled {
+    pub(super) table: Vec<u8>,
+    /// The points that the column is worth.
+    pub(super) maximum: f64,
+}
+
 fn parse_maximum(text: &str) -> Result<f64, String> {
     number(text)
         .filter(|points| *points > 0.0)
@@ -66,7 +73,7 @@ pub(super) fn filled(
     mut plan: Plan,
     class: &[Graded],
     summary: &mut Summary,
-) -> Result<Vec<u8>, Error> {
+) -> Result<Filled, Error> {
     let usage = |file: &Path, why: String| Error::Usage(folded(&format!("{}: {why}", file.display())));
     // Even if only one submission is exported, its name must be unique in the whole class.
     let names: BTreeSet<String> =
@@ -92,7 +99,7 @@ fn fill(
     authors: &[Author],
     class: &[Graded],
     summary: &mut Summary,
-) -> Result<Vec<u8>, String> {
+) -> Result<Filled, String> {
     let column = Column::find(&table.rows, arguments.column.as_deref().unwrap_or_default())?;
     let title = column.title(&table.rows);
     let maximum = arguments.out_of.map_or_else(|| column.maximum(), Ok).map_err(|why| {
@@ -135,7 +142,7 @@ fn fill(
         [Topic::Skipped, Topic::Replaced, Topic::Unmatched].map(|topic| summary.count(topic));
     summary.totals =
         format!("{filled} filled, {skipped} skipped, {replaced} replaced, {unmatched} unmatched");
-    Ok(table.to_bytes())
+    Ok(Filled { table: table.to_bytes(), maximum })
 }
 
 /// The students below the row of titles.
@@ -239,7 +246,7 @@ Participant 9,Kim Lee,,5
         let mut summary = Summary::of(&plan, Path::new(""), class);
         let filled =
             fill(Table::parse(text.as_bytes()).unwrap(), arguments, &authors, class, &mut summary).unwrap();
-        let rows = Table::parse(&filled).unwrap().rows;
+        let rows = Table::parse(&filled.table).unwrap().rows;
         let place = Column::find(&rows, arguments.column.as_deref().unwrap()).unwrap().place;
         let cells: Vec<&str> =
             rows[1..].iter().filter(|row| !is_points_possible(row)).map(|row| &*row[place]).collect();
@@ -266,7 +273,7 @@ Participant 9,Kim Lee,,5
             &class(&["enagy"]),
             &mut summary,
         );
-        assert_eq!(String::from_utf8(filled.unwrap()).unwrap(), CANVAS.replace(",9,,", ",9,1,"));
+        assert_eq!(String::from_utf8(filled.unwrap().table).unwrap(), CANVAS.replace(",9,,", ",9,1,"));
         assert_eq!(summary.totals, "1 filled, 0 skipped, 0 replaced, 0 unmatched");
     }
 

@@ -6,7 +6,8 @@ use super::input::{Graded, TestResult};
 
 pub(super) fn results(graded: &Graded) -> Value {
     let mut results = json!({
-        "output": graded.output(),
+        // Students see this at once, even if the tests are hidden until the grades are published.
+        "output": graded.output_without_verdicts(),
         "output_format": "text",
         "test_output_format": "text",
         // The grader's output is for the staff.
@@ -69,6 +70,7 @@ mod tests {
             "does not compile: =error: expected `;`, found `}`\n\nerror: expected `;`, found `}`\n"
         );
         let ann = results(&examples()[0]);
+        assert_eq!(ann["output"], "graded");
         assert_eq!(ann["tests"][0]["name"], "2a::initial_election: the servers elect a leader");
         assert_eq!(
             (&ann["tests"][0]["status"], &ann["tests"][1]["status"]),

@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 
 use crate::stderr::folded;
 use crate::submissions::plan::Plan;
-use crate::submissions::report::Left;
+use crate::submissions::report::{Left, scale};
 use crate::submissions::results;
 
 /// The results of a submission, as written by `cargo lab grade`.
@@ -132,7 +132,7 @@ impl Graded {
 
     /// The grade on a scale that ends at `maximum`, rounded to two decimals.
     pub(super) fn scaled(&self, maximum: f64) -> Option<f64> {
-        self.share().map(|share| (share * maximum * 100.0).round() / 100.0)
+        self.share().and(self.points).map(|points| scale(points, self.max_points, maximum))
     }
 
     /// The grade out of [`Graded::full_points`].
@@ -146,7 +146,11 @@ impl Graded {
             let Some((points, score)) = self.points.zip(self.score()) else { return why };
             format!("{points}/{} is scaled to {score}/{}: {why}", self.max_points, self.full_points())
         });
-        let notes = [&*self.note, &*self.taken_off, scaling.as_deref().unwrap_or_default()];
+        self.joined(&self.note, scaling)
+    }
+
+    fn joined(&self, note: &str, scaling: Option<String>) -> String {
+        let notes = [note, &*self.taken_off, scaling.as_deref().unwrap_or_default()];
         notes.into_iter().filter(|note| !note.is_empty()).collect::<Vec<_>>().join("; ")
     }
 
@@ -161,8 +165,21 @@ impl Graded {
 
     /// The note on the submission as a whole, including any compiler errors.
     pub(super) fn output(&self) -> String {
+        self.output_with(&self.remark())
+    }
+
+    /// Like [`Graded::output`], but reveals neither the score nor the number of failed tests.
+    pub(super) fn output_without_verdicts(&self) -> String {
+        let note = if self.status == "graded" && self.errors.is_empty() { "" } else { &self.note };
+        let scaling = self.not_judged.describe().filter(|_| self.is_scaled()).map(|why| {
+            format!("the score is scaled from {} to {} points: {why}", self.max_points, self.full_points())
+        });
+        self.output_with(&self.joined(note, scaling))
+    }
+
+    fn output_with(&self, remark: &str) -> String {
         let status = self.status.replace('-', " ");
-        let note = if self.remark().is_empty() { String::new() } else { format!(": {}", self.remark()) };
+        let note = if remark.is_empty() { String::new() } else { format!(": {remark}") };
         let errors = if self.errors.is_empty() { String::new() } else { format!("\n\n{}", self.errors) };
         let ran_on = self.ran_on.as_ref().map(|sentence| format!("\n{sentence}")).unwrap_or_default();
         format!("{status}{note}{ran_on}{errors}")

@@ -6,6 +6,7 @@
 mod classroom50;
 mod column;
 mod csv;
+mod feedback;
 mod gradebook;
 mod gradescope;
 mod input;
@@ -23,6 +24,7 @@ use serde_json::Value;
 use self::gradebook::GradebookArguments;
 use self::summary::{Summary, Topic};
 use crate::stderr::say;
+use crate::submissions::feedback::Scaling;
 use crate::submissions::plan::Plan;
 
 /// The text of `cargo lab export --help`.
@@ -45,6 +47,10 @@ matched by the ID and the name in its file name, or else by a name that is exact
 doubt, its cell is left unchanged:
   cargo lab export canvas OUT --gradebook in.csv --column 'Lab 2' >out.csv
 
+With --feedback, each student's feedback is also written to a zip archive, under the name of their submission in the \
+download. Upload it with \"Re-Upload Submissions\" in Canvas, or \"Upload multiple feedback files in a \
+zip\" in Moodle.
+
 Read the summary on standard error before you upload. It lists zeros, replaced grades, ignored source files, missing or \
 unused late days, and submissions that were skipped or not matched. A skipped submission has no score in any format.
 
@@ -61,6 +67,9 @@ pub(crate) struct ExportArguments {
     /// The name of a submission, or of its author.
     #[arg(value_name = "NAME")]
     name: Option<String>,
+    /// Also write a zip archive of the students' feedback, for Canvas or Moodle.
+    #[arg(long, value_name = "FILE")]
+    feedback: Option<PathBuf>,
     #[command(flatten)]
     gradebook: GradebookArguments,
 }
@@ -111,25 +120,30 @@ pub(super) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), E
             "--scale has no effect: the whole points of each report are always scaled".into(),
         );
     }
-    let text = match arguments.format {
-        Format::Gradescope => pretty(&gradescope::results(&graded[0])),
-        Format::Prairielearn => pretty(&prairielearn::results(&graded[0])),
-        Format::Classroom50 => pretty(&classroom50::result(&graded[0], |name| std::env::var(name).ok())?),
-        Format::Junit => junit::report(&graded),
-        Format::Csv => csv::csv(&graded),
-        Format::Canvas => {
-            let filled = gradebook::filled(&arguments.gradebook, plan, &graded, &mut summary)?;
-            return Ok((filled, summary.to_string()));
-        }
-    };
     let (scaled, skipped) =
         (graded.iter().filter(|graded| graded.is_scaled()).count(), summary.count(Topic::Skipped));
     summary.totals = format!("{} exported, {scaled} scaled, {skipped} skipped", graded.len() - skipped);
-    Ok((text.into(), summary.to_string()))
+    let mut scaling = Scaling { maximum: None, is_integral: matches!(arguments.format, Format::Classroom50) };
+    let output = match arguments.format {
+        Format::Gradescope => pretty(&gradescope::results(&graded[0])),
+        Format::Prairielearn => pretty(&prairielearn::results(&graded[0])),
+        Format::Classroom50 => pretty(&classroom50::result(&graded[0], |name| std::env::var(name).ok())?),
+        Format::Junit => junit::report(&graded).into(),
+        Format::Csv => csv::csv(&graded).into(),
+        Format::Canvas => {
+            let filled = gradebook::filled(&arguments.gradebook, plan.clone(), &graded, &mut summary)?;
+            scaling.maximum = Some(filled.maximum);
+            filled.table
+        }
+    };
+    if let Some(file) = &arguments.feedback {
+        feedback::write(file, (&arguments.out, &plan), &graded, scaling, &mut summary)?;
+    }
+    Ok((output, summary.to_string()))
 }
 
-fn pretty(value: &Value) -> String {
-    format!("{value:#}\n")
+fn pretty(value: &Value) -> Vec<u8> {
+    format!("{value:#}\n").into()
 }
 
 /// Sample results for testing the formats: one submission that passed one of three tests, and one that does not
@@ -151,7 +165,10 @@ mod tests {
         let class = [input::graded("ann", 3, 4, 6)];
         let gradescope = gradescope::results(&class[0]);
         assert_eq!(gradescope["score"], 7.5);
-        assert!(gradescope["output"].as_str().unwrap().contains("3/4 is scaled to 7.5/10"), "{gradescope}");
+        assert!(
+            gradescope["output"].as_str().unwrap().contains("scaled from 4 to 10 points"),
+            "{gradescope}"
+        );
         assert_eq!(prairielearn::results(&class[0])["score"], 0.75);
         let classroom = classroom50::result(&class[0], |_| Some(String::new())).unwrap();
         assert_eq!([&classroom["score"], &classroom["max-score"]], [&json!(8), &json!(10)]);

@@ -27,6 +27,8 @@ pub(super) enum Topic {
     Zero,
     Replaced,
     Skipped,
+    Unreturned,
+    Feedback,
     Unmatched,
 }
 

@@ -272,6 +272,7 @@ fn assignment(
         assignment.inputs.insert(name.clone(), assignment.hash(submission.as_ref()));
         let copies = submission.map(|submission| answers.copies(kit, &submission, tests));
         assignment.copies.extend(copies.filter(|files| !files.is_empty()).map(|files| (name.clone(), files)));
+        assignment.uploads.extend(discover::main_file(places).map(|file| (name.clone(), file)));
         assignment.merged.extend(discover::is_merged(places).then(|| name.clone()));
         if since.elapsed() > Duration::from_secs(2) {
             say(&format!("read {} of {} submissions", assignment.inputs.len(), submissions.len()));

@@ -32,11 +32,12 @@ enum Writes {
 }
 
 /// The options that name a path to write to, each with a command line that lacks only that path. `@` marks an input.
-const WRITE: [(&str, &str, Writes); 15] = [
+const WRITE: [(&str, &str, Writes); 16] = [
     ("bugs export", "bugs E01 --export", Writes::NewFolder),
     ("bugs traces", "bugs E01 --traces", Writes::AfterWork),
     ("collect out", "collect", Writes::AfterWork),
     ("draw out", "draw @run.lab --out", Writes::File("figure.svg")),
+    ("export feedback", "export csv @results --feedback", Writes::File("feedback.zip")),
     ("grade out", "grade @class 2a --out", Writes::Folder(&["class.json"])),
     ("quiz out", "quiz --sheets @class/ann --out", Writes::Folder(&[])),
     ("release place", "release", Writes::NewFolder),
@@ -101,6 +102,13 @@ fn inputs() -> tempfile::TempDir {
     fs::copy(Kit::find().unwrap().root().join("staff/released/run.lab"), folder.path().join("run.lab"))
         .unwrap();
     lab::os::disk::write(&folder.path().join("class/ann/essay.md"), "my essay").unwrap();
+    for name in ["grades.json", "ann.json", "bob.json"] {
+        lab::os::disk::write(
+            &folder.path().join("results").join(name),
+            crate::submissions::samples::kit_file(&format!("staff/released/grades/{name}")),
+        )
+        .unwrap();
+    }
     folder
 }
 

@@ -4,6 +4,7 @@
 
 mod cases;
 mod course;
+mod feedback;
 mod folders;
 mod matching;
 mod random;

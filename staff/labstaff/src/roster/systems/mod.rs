@@ -5,7 +5,7 @@ mod brightspace;
 pub(crate) mod canvas;
 pub(crate) mod classroom;
 mod gradescope;
-mod moodle;
+pub(crate) mod moodle;
 
 use std::path::Path;
 

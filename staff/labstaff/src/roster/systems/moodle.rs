@@ -18,3 +18,10 @@ pub(super) fn parse(text: &str) -> Option<Download<'_>> {
         file: parts.get(4).copied().unwrap_or_default(),
     })
 }
+
+/// The folder for a submission's files in an archive of feedback. Older versions of Moodle need the last underscore.
+///
+/// Source: `is_valid_filename_for_import` in `mod/assign/feedback/file/importziplib.php`.
+pub(crate) fn feedback_folder(submission: &str) -> Option<String> {
+    parse(submission).map(|download| format!("{}_", download.prefix))
+}

@@ -1,0 +1,65 @@
+//! Groups a result's failed tests by the reason why they lost their points.
+
+use labgrading::Class;
+
+use crate::submissions::details::{Details, TestDetails};
+use crate::submissions::report::{Report, Score};
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Reason<'a> {
+    NotRun,
+    Unfinished,
+    /// The violated rule or, for a failure without one, such as a crashed process, its summary.
+    Violation(&'a str),
+}
+
+/// The tests that failed for one reason.
+pub(super) struct Loss<'a> {
+    pub(super) reason: Reason<'a>,
+    pub(super) tests: Vec<(&'a Score, Option<&'a TestDetails>)>,
+}
+
+impl Loss<'_> {
+    pub(super) fn points(&self) -> u32 {
+        self.tests.iter().map(|(score, _)| score.lost()).sum()
+    }
+
+    pub(super) fn title(&self) -> &str {
+        match self.reason {
+            Reason::NotRun => "Not run",
+            Reason::Unfinished => "Unfinished work",
+            Reason::Violation(rule) => rule,
+        }
+    }
+}
+
+/// The losses, starting with missing work, and then in the order in which to read their reports.
+pub(super) fn losses<'a>(report: &'a Report, details: &'a Details) -> Vec<Loss<'a>> {
+    // Earlier releases did not record the tests of a lab that was not built.
+    let is_unlisted = |stage: &&Score| report.tests.iter().all(|test| test.stage() != stage.id);
+    let (featured, mut losses) = (details.featured(), Vec::<Loss<'_>>::new());
+    for score in report.tests.iter().chain(report.stages.iter().filter(is_unlisted)) {
+        let test = details.tests.iter().find(|test| test.id == score.id);
+        let reason = match (score.class, test) {
+            (Some(Class::NotJudged), _) => continue,
+            (Some(Class::NotStarted), _) => Reason::Unfinished,
+            (Some(_), _) if details.unfinished.includes(score.stage()) => Reason::Unfinished,
+            (Some(_), Some(test)) => {
+                let alike = featured.iter().copied().find(|other| other.cause == test.cause).unwrap_or(test);
+                Reason::Violation(test.rule.as_deref().or(alike.summary.as_deref()).unwrap_or("Failed"))
+            }
+            _ if score.lost() > 0 => Reason::NotRun,
+            _ => continue,
+        };
+        match losses.iter_mut().find(|loss| loss.reason == reason) {
+            Some(loss) => loss.tests.push((score, test)),
+            None => losses.push(Loss { reason, tests: vec![(score, test)] }),
+        }
+    }
+    losses.sort_by_cached_key(|loss| {
+        let is_among = |test: &&TestDetails| loss.tests.iter().any(|(score, _)| score.id == test.id);
+        matches!(loss.reason, Reason::Violation(_))
+            .then(|| featured.iter().position(is_among).unwrap_or(usize::MAX))
+    });
+    losses
+}
