@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 pub use self::file::CatalogError;
 pub use self::lab::Lab;
 use self::lab::lab_of;
-pub use self::policy::{Credit, Policy, Precautions};
+pub use self::policy::{Credit, Faults, Policy, Precautions};
 pub use self::stage::{Requirement, Scope, Stage};
 
 /// All stages and their tests, in course order.
@@ -117,6 +117,13 @@ impl Test {
 
 /// The catalogue that this crate was built with.
 const TEXT: &str = include_str!(concat!(env!("OUT_DIR"), "/catalog.toml"));
+
+impl Faults {
+    /// The setting of each test that has one in the kit's catalogue, by ID. Empty if [`Catalog::load`] fails.
+    pub fn load() -> BTreeMap<String, Faults> {
+        file::faults(TEXT).unwrap_or_default()
+    }
+}
 
 impl Precautions {
     /// The setting of each test in the kit's catalogue, by ID. Empty if [`Catalog::load`] fails.

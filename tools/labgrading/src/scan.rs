@@ -94,6 +94,18 @@ fn block<'a>(tokens: &[Token<'a>]) -> Vec<Token<'a>> {
     kept
 }
 
+/// Replaces the comments in `code` with spaces. All byte offsets and line numbers stay the same.
+#[doc(hidden)]
+pub fn blank_comments(code: &str) -> String {
+    let mut blanked = String::new();
+    for Token { text, start } in tokens(code).into_iter().chain([Token { text: "", start: code.len() }]) {
+        let gap = code[blanked.len()..start].bytes();
+        blanked.extend(gap.map(|byte| if byte.is_ascii_whitespace() { char::from(byte) } else { ' ' }));
+        blanked += text;
+    }
+    blanked
+}
+
 /// Splits code into tokens, without comments. An unterminated comment or literal extends to the end.
 fn tokens(code: &str) -> Vec<Token<'_>> {
     let (mut tokens, mut rest) = (Vec::new(), code.trim_start());

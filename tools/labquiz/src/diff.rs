@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use labgrading::blank_comments;
 use labtrace::report::{indentation, source_lines};
 
 use crate::mutation::Change;
@@ -59,7 +60,7 @@ fn affected(source: &str, change: &Change) -> (Range<usize>, String) {
     (first..last, if text.trim().is_empty() { String::new() } else { text })
 }
 
-/// The source after a change, exactly as [`diff`] shows it.
+/// The source after a change, as [`diff`] shows it.
 pub(crate) fn apply(source: &str, change: &Change) -> String {
     let (lines, text) = affected(source, change);
     [&source[..lines.start], &text, &source[lines.end..]].concat()
@@ -73,11 +74,13 @@ pub(crate) fn is_small(source: &str, change: &Change) -> bool {
         && all.iter().map(|line| line.chars().count()).sum::<usize>() <= CHANGED_CHARACTERS_MAX
 }
 
-/// The change, with the first line of its `function` and the lines around it.
+/// The change, with the first line of its `function` and the lines around it. Comments are left out, because
+/// they often give the answer away.
 pub(crate) fn diff(source: &str, change: &Change, function: &Range<usize>) -> Vec<DiffLine> {
     let line_of = |offset: usize| source[..offset].matches('\n').count();
-    let (bytes, text) = affected(source, change);
-    let lines = source_lines(source);
+    let code = blank_comments(source);
+    let (bytes, text) = affected(&code, change);
+    let (lines, text) = (source_lines(&code), blank_comments(&text));
     let removed = line_of(bytes.start)..line_of(change.range.end) + 1;
     let function = line_of(function.start)..line_of(function.end) + 1;
     let original = |kind| {
@@ -102,8 +105,8 @@ pub(crate) fn diff(source: &str, change: &Change, function: &Range<usize>) -> Ve
     }));
     diff.extend((removed.end..function.end.min(removed.end + CONTEXT)).map(original(LineKind::Kept)));
 
-    let shared =
-        diff.iter().filter(|line| !line.text.trim().is_empty()).map(|line| indentation(&line.text)).min();
+    diff.retain(|line| !line.text.trim().is_empty());
+    let shared = diff.iter().map(|line| indentation(&line.text)).min();
     for line in &mut diff {
         line.text = line.text.get(shared.unwrap_or(0)..).unwrap_or_default().trim_end().into();
         if line.kind == LineKind::Kept && line.text.chars().count() > WIDTH_MAX {
@@ -150,7 +153,7 @@ mod tests {
         |           ...
         |    5      three();
         |    6      four();
-        |    7      five(); //  [2J
+        |    7      five();
         |    8      if fresh && free {
         |-   9          save();
         |   10      }
@@ -163,8 +166,20 @@ mod tests {
         |    4      two();
         |    5      three();
         |    6      four();
-        |    7      five(); //  [2J
+        |    7      five();
         ");
+    }
+
+    #[test]
+    fn comments_are_left_out_but_strings_are_not() {
+        let source = "fn f() {\n    /* The reply\n    promises it. 好 */\n    save(\"//\"); // Durable.\n}";
+        let start = source.find("save").unwrap();
+        let lines =
+            diff(source, &Change { range: start..start + 4, replacement: "skip".into() }, &(0..source.len()));
+        assert_eq!(
+            Vec::from_iter(lines.iter().map(|line| line.text.trim())),
+            ["fn f() {", "save(\"//\");", "skip(\"//\");", "}"]
+        );
     }
 
     #[test]

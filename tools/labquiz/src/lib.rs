@@ -9,7 +9,7 @@
 //! question    a question, and the run that answers it
 //! diff        the change, with the code around it
 //! solution    the code that the questions are about
-//! scope       the stages, tests and rules that questions use
+//! scope       the stages and tests that questions use
 //! mutation/   the mutation engine
 //! ```
 
@@ -24,5 +24,6 @@ mod suite;
 pub use self::diff::{DiffLine, LineKind};
 pub use self::question::{ALTERNATIVES, PROMPT, Question};
 pub use self::quiz::Quiz;
+#[allow(deprecated)]
 pub use self::scope::{HEALTHY_TESTS, PANIC_RULES, PRECAUTION_RULES, stages};
 pub use self::solution::Solution;

@@ -9,7 +9,6 @@ use labtrace::{Kind, TraceFile};
 
 use crate::diff::{self, DiffLine};
 use crate::mutation::Mutant;
-use crate::scope::PRECAUTION_RULES;
 use crate::solution::Solution;
 
 /// What every question asks.
@@ -97,7 +96,7 @@ impl Question {
     }
 
     fn needs_crash(&self) -> bool {
-        PRECAUTION_RULES.contains(&&*self.rule_id)
+        self.report.harm.as_ref().is_some_and(|harm| harm.needs_crash)
     }
 
     /// The answer, as labelled sentences.
@@ -107,12 +106,14 @@ impl Question {
             true => "a crash at that moment would do the harm; the test does not wait for one".into(),
             false => self.faults.join(", "),
         };
-        vec![
+        let mut answer = vec![
             ("violates", self.rule.clone()),
             ("observed", self.summary.clone()),
             ("faults", faults),
             ("test", format!("{id}, seed {}: {title}", self.seed)),
-        ]
+        ];
+        answer.splice(2..2, self.report.harm.iter().map(|harm| ("harm", harm.text.clone())));
+        answer
     }
 }
 

@@ -233,9 +233,7 @@ impl<'a> Quiz<'a> {
         let (tried, asked) = (self.tried, self.asked.len());
         let search = match tried {
             0 => self.obstacles.is_empty().then(|| "the code has no statement or condition to change".into()),
-            _ => Some(format!(
-                "of {tried} changes tried, {asked} passed without faults and failed a test with faults"
-            )),
+            _ => Some(format!("of {tried} changes tried, {asked} gave a question")),
         };
         self.obstacles.iter().cloned().chain(search).collect()
     }

@@ -1,11 +1,15 @@
-//! The stages, tests and rules that questions use. A test of `labstaff` compares these lists with the harness.
+//! The stages and tests that questions use.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use lab::Error;
-use labgrading::{Catalog, Stage};
+use lab::students::builds_on_another;
+use labgrading::{Catalog, Faults, Stage, Test};
 
 const STAGES: [&str; 6] = ["2a", "2b", "2c", "2d", "3a", "3b"];
 
-/// The tests that inject no fault. 2C has none, and relies on those of the earlier stages.
+/// The tests that inject no fault, for a catalogue of an earlier release, which does not say so.
 pub const HEALTHY_TESTS: [&str; 9] = [
     "2a::initial_election",
     "2a::quiet_cluster",
@@ -19,10 +23,12 @@ pub const HEALTHY_TESTS: [&str; 9] = [
 ];
 
 /// The rules whose violation says something about Rust, but nothing about the protocol.
+#[deprecated = "the report of such a violation has no `harm`"]
 pub const PANIC_RULES: [&str; 3] = ["NO_PANIC", "NO_OVERFLOW", "REPEATABLE"];
 
 /// The rules about what is on disk. A test reports their violation at once, without waiting for the crash that would
 /// do the harm.
+#[deprecated = "use the `harm` of a report"]
 pub const PRECAUTION_RULES: [&str; 6] = [
     "SAVED_BEFORE_ANSWER",
     "VOTE_STAYS_SAVED",
@@ -31,6 +37,18 @@ pub const PRECAUTION_RULES: [&str; 6] = [
     "NO_HOLE",
     "SNAPSHOT_SAVED_WITH_INDEX",
 ];
+
+pub(crate) fn faults(test: &Test) -> Faults {
+    static STATED: LazyLock<BTreeMap<String, Faults>> = LazyLock::new(Faults::load);
+    match STATED.get(&test.id) {
+        Some(faults) => *faults,
+        None if test.is_checkpoint && !builds_on_another(test.lab()) => Faults::Scripted,
+        // These two are for catalogues of earlier releases.
+        None if test.function() == "random_peers" => Faults::Scripted,
+        None if HEALTHY_TESTS.contains(&&*test.id) => Faults::None,
+        None => Faults::Injected,
+    }
+}
 
 /// The stages that have questions, in course order.
 pub(crate) fn supported(catalog: &Catalog) -> impl Iterator<Item = &Stage> {

@@ -3,19 +3,21 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZero;
+use std::path::PathBuf;
 use std::thread;
 
 use lab::Error;
 use lab::build::{self, Binaries};
+use lab::kit::todos::has_todo;
 use lab::run::grade::Grade;
 use lab::run::runner::failure_of;
-use lab::students::builds_on_another;
-use labgrading::{Class, SeedRange, Stage, Test};
+use lab::students::{labs, up_to_lab};
+use labgrading::{Faults, SeedRange, Stage, Test};
 use labworktree::Overlay;
 
 use crate::mutation::{Mutated, VARIABLE};
 use crate::question::Kill;
-use crate::scope::{HEALTHY_TESTS, PANIC_RULES};
+use crate::scope::faults;
 use crate::solution::Solution;
 
 /// The number of seeds for each test without faults.
@@ -40,16 +42,27 @@ pub(crate) enum Trial<'a> {
 /// The tests of one lab.
 pub(crate) struct Suite<'a> {
     binaries: Binaries,
+    /// The folder with all its binaries.
+    folder: PathBuf,
     /// The mutants that compile.
     pub(crate) mutants: BTreeSet<usize>,
     /// The tests without faults that the solution passes.
     healthy: Vec<&'a Test>,
-    /// The other tests, in course order.
+    /// The tests without faults of later stages, with the binaries of each lab.
+    later: Vec<(Binaries, Vec<&'a Test>)>,
+    /// The tests with faults, in course order.
     faulty: Vec<&'a Test>,
     /// Whether the solution passes each of those, as far as that has mattered.
     passes: RefCell<BTreeMap<&'a str, bool>>,
     /// Why some stages have no questions.
     pub(crate) obstacle: Option<String>,
+}
+
+impl Drop for Suite<'_> {
+    fn drop(&mut self) {
+        // No later quiz can use them, and a leftover does no harm.
+        let _ = std::fs::remove_dir_all(&self.folder);
+    }
 }
 
 impl<'a> Suite<'a> {
@@ -67,6 +80,7 @@ impl<'a> Suite<'a> {
         let tests = Vec::from_iter(stages.iter().flat_map(|stage| tests_of(stage)));
         solution.lay_over(Overlay::default())?;
         build::lint(kit, &tests, code)?;
+        let later = later_tests(solution, stages);
         let compiling = mutated.compiling(wanted, |wanted| {
             solution.lay_over(mutated.overlay(tree.files(), wanted, 0))?;
             build::compile_errors(catalog, kit, &tests, code)
@@ -78,11 +92,13 @@ impl<'a> Suite<'a> {
         }
         let mutants = compiling?;
         let built = build::stages_unchecked(catalog, kit, &tests, code, Some(&mut String::new()))?;
-        let binaries = built.copied_to(&kit.target().join("mutants"))?.verdicts_only();
+        let binaries = built.copied_to(&folder(solution, stages))?.verdicts_only();
         let mut suite = Suite {
             binaries,
+            folder: folder(solution, stages),
             mutants,
             healthy: Vec::new(),
+            later: Vec::new(),
             faulty: Vec::new(),
             passes: RefCell::default(),
             obstacle: None,
@@ -92,32 +108,36 @@ impl<'a> Suite<'a> {
                 break;
             }
         }
+        suite.add_later_stages(solution, later)?;
         Ok(suite)
     }
 
     /// Adds a stage's tests. Returns false if no test can show that the stage works without faults.
     fn add(&mut self, stage: &Stage, tests: Vec<&'a Test>) -> Result<bool, Error> {
-        let (healthy, mut faulty): (Vec<_>, Vec<_>) =
-            tests.into_iter().partition(|test| HEALTHY_TESTS.contains(&&*test.id));
-        let before = self.healthy.len();
+        let with = |kind| Vec::from_iter(tests.iter().copied().filter(|test| faults(test) == kind));
+        let (healthy, mut faulty, before) = (with(Faults::None), with(Faults::Injected), self.healthy.len());
+        let mut reason = None;
         for &test in &healthy {
-            if failure_of(test, &self.mutant(0), seeds(test, HEALTHY_SEEDS))?.is_none() {
-                self.healthy.push(test);
+            match failure_of(test, &self.mutant(0), seeds(test, HEALTHY_SEEDS))?
+                .as_ref()
+                .and_then(Grade::failure)
+            {
+                None => self.healthy.push(test),
+                Some(failure) => _ = reason.get_or_insert_with(|| failure.summary.clone()),
             }
         }
-        let needs_own = HEALTHY_TESTS.iter().any(|id| id.starts_with(&stage.id));
+        // A stage without such tests relies on those of the earlier stages.
+        let needs_own = !healthy.is_empty() || before == 0;
         if needs_own && self.healthy.len() == before {
             let name = stage.id.to_uppercase();
-            self.obstacle = Some(match healthy.first() {
-                Some(test) => format!("questions about {name} need code that passes {}", test.id),
+            self.obstacle = Some(match healthy.first().zip(reason) {
+                Some((test, reason)) => {
+                    format!("questions about {name} need code that passes {}: {reason}", test.id)
+                }
                 None => format!("this course has no test of {name} that runs without faults"),
             });
             return Ok(false);
         }
-        // Lab 2's checkpoints and its model-based tests script one server's peers, so they show no harm to a cluster.
-        faulty.retain(|test| {
-            test.function() != "random_peers" && (!test.is_checkpoint || builds_on_another(test.lab()))
-        });
         faulty.sort_by_key(|test| test.is_checkpoint);
         self.faulty.extend(faulty);
         Ok(true)
@@ -149,12 +169,43 @@ impl<'a> Suite<'a> {
         let Some((test, grade)) = first_failure(&self.faulty, &binaries, seeds, counts)? else {
             return Ok(Trial::Survived);
         };
-        let rule = grade.report().and_then(|report| report.rule);
-        let is_harm = matches!(grade.class(), Some(Class::Safety | Class::Liveness));
-        Ok(match rule.filter(|rule| is_harm && !PANIC_RULES.contains(&&**rule)) {
-            Some(rule_id) if is_healthy(2, HEALTHY_SEEDS)? => Trial::Killed(Kill { test, seed, rule_id }),
-            _ => Trial::Unsuitable,
+        let Some(rule_id) = grade.report().and_then(|report| report.harm.and(report.rule)) else {
+            return Ok(Trial::Unsuitable);
+        };
+        Ok(match is_healthy(2, HEALTHY_SEEDS)? && self.spares_later_stages(number)? {
+            true => Trial::Killed(Kill { test, seed, rule_id }),
+            false => Trial::Unsuitable,
         })
+    }
+
+    /// Builds the tests without faults of the later finished stages. A service, for example, calls `start` on
+    /// followers, which no healthy test of lab 2 does.
+    fn add_later_stages(&mut self, solution: &Solution<'a>, later: Vec<Vec<&'a Test>>) -> Result<(), Error> {
+        let Solution { catalog, kit, code, .. } = *solution;
+        for tests in later {
+            match build::stages_unchecked(catalog, kit, &tests, code, Some(&mut String::new())) {
+                Ok(built) => self.later.push((built.copied_to(&self.folder)?.verdicts_only(), tests)),
+                Err(error @ (Error::Kit(_) | Error::Interrupted(_))) => return Err(error),
+                // The student has not passed that lab.
+                Err(_) => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// True if a mutant passes each of those tests that the solution passes.
+    fn spares_later_stages(&self, number: usize) -> Result<bool, Error> {
+        for (binaries, tests) in &self.later {
+            let [original, mutant] =
+                [0, number].map(|number| binaries.with_variable(VARIABLE, number.to_string()));
+            let counts = |test: &Test, _: &Grade| {
+                Ok(failure_of(test, &original, seeds(test, HEALTHY_SEEDS))?.is_none())
+            };
+            if first_failure(tests, &mutant, SeedRange { first: 1, last: HEALTHY_SEEDS }, counts)?.is_some() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// True if the solution passes a test on all its public seeds. Otherwise, a failure may be the solution's own.
@@ -166,6 +217,35 @@ impl<'a> Suite<'a> {
         self.passes.borrow_mut().insert(&test.id, passes);
         Ok(passes)
     }
+}
+
+/// The folder for the binaries with the mutants of these stages' lab.
+fn folder(solution: &Solution<'_>, stages: &[&Stage]) -> PathBuf {
+    solution.kit.target().join("mutants").join(stages[0].lab())
+}
+
+/// For each lab that runs the code of `stages`, the tests without faults of its other finished stages.
+fn later_tests<'a>(solution: &Solution<'a>, stages: &[&Stage]) -> Vec<Vec<&'a Test>> {
+    let mut later = Vec::new();
+    for lab in labs().iter().filter(|lab| up_to_lab(&lab.id).iter().any(|lower| lower.id == stages[0].lab()))
+    {
+        let mut tests = solution.tests.clone();
+        tests.retain(|test| {
+            test.lab() == lab.id
+                && faults(test) == Faults::None
+                && stages.iter().all(|stage| stage.id != test.stage())
+        });
+        let Ok(files) =
+            build::lint(solution.kit, &tests, solution.code).and_then(|()| solution.files_of(lab, &tests))
+        else {
+            continue;
+        };
+        tests.retain(|test| {
+            solution.catalog.stage(test.stage()).is_some_and(|stage| !has_todo(&files, stage))
+        });
+        later.extend((!tests.is_empty()).then_some(tests));
+    }
+    later
 }
 
 /// Up to `count` of a test's public seeds.

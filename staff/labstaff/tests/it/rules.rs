@@ -254,13 +254,3 @@ fn a_row_shows_the_owners_of_its_rules_in_bold() {
     }
     assert!(wrong.is_empty(), "exactly these tests must be in bold: {wrong:#?}");
 }
-
-#[test]
-fn the_quiz_knows_the_rules_and_the_tests() {
-    let ids = |rules: &mut dyn Iterator<Item = Rule>| BTreeSet::from_iter(rules.filter_map(Rule::id));
-    let precautions = ids(&mut rule::all().filter(|rule| rule.is_precaution()));
-    assert_eq!(precautions, BTreeSet::from(labquiz::PRECAUTION_RULES));
-    assert!(ids(&mut rule::all()).is_superset(&labquiz::PANIC_RULES.into()));
-    let catalog = Catalog::load().unwrap();
-    assert!(labquiz::HEALTHY_TESTS.iter().all(|id| catalog.test(id).is_some()));
-}

@@ -141,10 +141,10 @@ pub fn rendered(report: &Report, width: usize) -> String {
     report.render(if width == usize::MAX { Layout::File } else { Layout::Terminal(width) })
 }
 
-/// Truncates a line to `width` characters.
+/// Truncates a line to `width` columns.
 pub(crate) fn clipped(line: &str, width: usize) -> String {
-    match line.chars().count() > width {
-        true => line.chars().take(width.saturating_sub(2)).chain("..".chars()).collect(),
+    match labtrace::report::display_width(line) > width {
+        true => format!("{}..", labtrace::report::prefix_within(line, width.saturating_sub(2))),
         false => line.into(),
     }
 }

@@ -9,7 +9,7 @@ use std::ops::Range;
 use serde::Deserialize;
 use toml::Spanned;
 
-use super::policy::Precautions;
+use super::policy::{Faults, Precautions};
 use super::{Catalog, Lab, Policy, Requirement, Scope, Stage, Test, lab_of, released};
 
 /// An error in the catalogue, and the line that contains it.
@@ -129,6 +129,7 @@ struct TestEntry {
     step_limit: Option<u64>,
     precautions: Option<Precautions>,
     task: Option<u32>,
+    faults: Option<Faults>,
 }
 
 /// Parses the text of a catalogue file.
@@ -169,6 +170,18 @@ pub(super) fn parse(text: &str) -> Result<Catalog, CatalogError> {
 pub(super) fn extensions(text: &str, lab: &str) -> Result<Vec<String>, CatalogError> {
     let entry = File::read(text)?.lab.into_iter().flatten().find(|entry| entry.id == lab);
     Ok(entry.and_then(|entry| entry.extensions).unwrap_or_else(|| released::extensions(lab)))
+}
+
+/// The `faults` of the tests that state them, by ID.
+pub(super) fn faults(text: &str) -> Result<BTreeMap<String, Faults>, CatalogError> {
+    let mut settings = BTreeMap::new();
+    for stage in &File::read(text)?.stage {
+        for TestEntry { name, faults, .. } in stage.checkpoints.iter().chain(&stage.tests) {
+            settings
+                .extend(faults.map(|faults| (format!("{}::{}", stage.id.get_ref(), name.get_ref()), faults)));
+        }
+    }
+    Ok(settings)
 }
 
 /// The setting of each test, by ID.
@@ -313,7 +326,7 @@ tests = [
         refused(r#"{ name = "x" }"#, "missing field `title`");
         refused(
             r#"{ name = "x", title = "", pionts = 2 }"#,
-            "unknown field `pionts`, expected one of `name`, `title`, `points`, `seeds`, `time_limit_s`, `step_limit`, `precautions`, `task`",
+            "unknown field `pionts`, expected one of `name`, `title`, `points`, `seeds`, `time_limit_s`, `step_limit`, `precautions`, `task`, `faults`",
         );
         refused(r#"{ name = "x", title = "", task = 0 }"#, "tasks are numbered from 1");
         refused(r#"{ name = "x", title = "", points = "2" }"#, "invalid type: string \"2\", expected u32");

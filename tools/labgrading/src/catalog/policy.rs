@@ -41,6 +41,19 @@ pub enum Precautions {
     Warn,
 }
 
+/// The faults in a test. The quiz chooses its runs by them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Faults {
+    /// The cluster is healthy.
+    None,
+    /// The test crashes or stalls servers, or disturbs the network.
+    Injected,
+    /// The test plays one server's peers, so it shows no harm to a cluster.
+    Scripted,
+}
+
 impl Policy {
     /// The percentage to deduct from a submission's score.
     pub fn percent_off(&self, late_days: u32, attempts: u32) -> u32 {

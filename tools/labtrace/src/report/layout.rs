@@ -3,7 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 use std::ops::RangeInclusive;
 
-use super::wrap::{LongWords, wrap_line};
+use super::wrap::{LongWords, display_width, wrap_line};
 use super::{Detail, Heading, Level, Report, Row, Section, SectionKind, Source};
 use crate::describe::{LINE_MAX, Line, cut_to, seconds};
 use crate::execution::split;
@@ -135,10 +135,6 @@ fn label(kind: SectionKind) -> &'static str {
     }
 }
 
-fn length(text: &str) -> usize {
-    text.chars().count()
-}
-
 /// The lines so far.
 struct Page {
     layout: Layout,
@@ -165,11 +161,14 @@ impl Page {
     /// Wraps `text` after `start`. Further lines are indented by `hang`, unless that leaves too little room.
     fn prose(&mut self, start: &str, text: &str, hang: usize) {
         let room = self.room();
-        if length(start) > room / 2 && length(start) + length(text) > room && self.layout != Layout::File {
+        if display_width(start) > room / 2
+            && display_width(start) + display_width(text) > room
+            && self.layout != Layout::File
+        {
             return self.prose("", &format!("{start}{text}"), hang.min(room / 4));
         }
         let long_words = if self.layout == Layout::File { LongWords::Overflow } else { LongWords::Break };
-        let widths = [room.saturating_sub(length(start)), room.saturating_sub(hang)];
+        let widths = [room.saturating_sub(display_width(start)), room.saturating_sub(hang)];
         for (number, piece) in wrap_line(text, widths, long_words).into_iter().enumerate() {
             self.push(&if number == 0 { format!("{start}{piece}") } else { format!("{:hang$}{piece}", "") });
         }
@@ -185,8 +184,8 @@ impl Page {
 
     /// A row whose text is truncated, apart from its `end`, if it is very long.
     fn limited_row(&mut self, start: &str, text: &str, end: &str) {
-        let limit = LINE_MAX.max(self.room()).saturating_sub(length(start));
-        self.row(start, &cut_to(text.into(), end, limit), length(start));
+        let limit = LINE_MAX.max(self.room()).saturating_sub(display_width(start));
+        self.row(start, &cut_to(text.into(), end, limit), display_width(start));
     }
 
     fn section(&mut self, Section { kind, title, rows }: &Section) {
@@ -212,7 +211,7 @@ impl Page {
                 Row::Sentence { indent, text } => self.prose(&" ".repeat(*indent), text, indent + 2),
                 Row::Preformatted(line) => {
                     let (start, text) = line.split_at(last_column(line));
-                    self.row(start, text, length(start).max(2));
+                    self.row(start, text, display_width(start).max(2));
                 }
                 Row::Step { number, text } => self.prose(&format!("{number:>digits$}  "), text, digits + 2),
                 Row::Event { line, .. } => self.limited_row(&events.start(line), &line.what, &line.end),
@@ -246,19 +245,21 @@ impl Page {
     /// A row with its source right-aligned: on the same line, if both fit.
     fn located(&mut self, start: &str, text: &str, source: Option<&Source>) {
         let Some(source) = source.map(Source::to_string) else {
-            return self.row(start, text, length(start) + 2);
+            return self.row(start, text, display_width(start) + 2);
         };
-        let (right, used) = (self.room().min(USUAL_WIDTH - self.margin), length(start) + length(text) + 2);
-        if used + length(&source) <= self.room() {
+        let (right, used) =
+            (self.room().min(USUAL_WIDTH - self.margin), display_width(start) + display_width(text) + 2);
+        if used + display_width(&source) <= self.room() {
             return self.push(&format!("{start}{text}  {source:>0$}", right.saturating_sub(used)));
         }
-        self.row(start, text, length(start) + 2);
+        self.row(start, text, display_width(start) + 2);
         self.row("", &format!("{source:>right$}"), 2);
     }
 
     fn table(&mut self, rows: &[Vec<String>]) {
-        let width =
-            |column| rows.iter().filter_map(|row| row.get(column)).map(|cell: &String| length(cell)).max();
+        let width = |column| {
+            rows.iter().filter_map(|row| row.get(column)).map(|cell: &String| display_width(cell)).max()
+        };
         for (last, cells) in rows.iter().filter_map(|row| row.split_last()) {
             let padded = |(column, cell)| format!("{cell:0$}  ", width(column).unwrap_or(0));
             self.limited_row(&String::from_iter(cells.iter().enumerate().map(padded)), last, "");

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::wrap::{LongWords, wrap_line};
+use super::wrap::{LongWords, display_width, prefix_within, wrap_line};
 use crate::steps::{Site, SiteKind};
 use crate::variables::abridged;
 
@@ -43,10 +43,6 @@ fn end(site: &Site) -> Point {
     (site.span[2], site.span[3])
 }
 
-fn length(text: &str) -> usize {
-    text.chars().count()
-}
-
 /// Splits a source file into lines that are safe to print, and whose columns are those that the compiler counts.
 pub fn source_lines(text: &str) -> Vec<String> {
     text.trim_start_matches('\u{feff}').lines().map(|line| line.replace(char::is_control, " ")).collect()
@@ -67,12 +63,17 @@ impl Listing<'_> {
         let widths = [indent, indent + HANG].map(|margin| self.width.saturating_sub(margin));
         for piece in wrap_line(code, widths, LongWords::Break).into_iter().filter(|piece| !piece.is_empty()) {
             let margin = if rows.is_empty() { indent } else { indent + HANG };
-            let first = 1 + length(&line[..piece.as_ptr().addr() - line.as_ptr().addr()]);
+            let first = 1 + line[..piece.as_ptr().addr() - line.as_ptr().addr()].chars().count();
             let is_here = |value: &&Annotation| {
                 matches!(value.site.kind, SiteKind::Condition | SiteKind::Local)
-                    && ((number, first)..(number, first + length(piece))).contains(&start(&value.site))
+                    && ((number, first)..(number, first + piece.chars().count()))
+                        .contains(&start(&value.site))
             };
-            let label = |value: &Annotation| (margin + value.site.span[1] - first, self.label(value));
+            let label = |value: &Annotation| {
+                // The compiler counts characters.
+                let before = String::from_iter(piece.chars().take(value.site.span[1] - first));
+                (margin + display_width(&before), self.label(value))
+            };
             rows.push(format!("{:margin$}{piece}", ""));
             rows.extend(self.pack(self.values.iter().filter(is_here).map(label).collect()));
         }
@@ -117,16 +118,17 @@ impl Listing<'_> {
         let mut rows: Vec<String> = Vec::new();
         for (column, label) in labels {
             let (left, right) = (column.saturating_sub(1), self.width.saturating_sub(column + 2));
-            let (offset, text) =
-                match right >= length(&label).min(ROOM_MIN) && (right >= length(&label) || right >= left) {
-                    true => (column, format!("^ {}", within(&label, right))),
-                    false => {
-                        let text = within(&label, left);
-                        (left.saturating_sub(length(&text)), format!("{text} ^"))
-                    }
-                };
-            match rows.iter_mut().find(|row| length(row) + 2 <= offset) {
-                Some(row) => *row = format!("{row:offset$}{text}"),
+            let (offset, text) = match right >= display_width(&label).min(ROOM_MIN)
+                && (right >= display_width(&label) || right >= left)
+            {
+                true => (column, format!("^ {}", within(&label, right))),
+                false => {
+                    let text = within(&label, left);
+                    (left.saturating_sub(display_width(&text)), format!("{text} ^"))
+                }
+            };
+            match rows.iter_mut().find(|row| display_width(row) + 2 <= offset) {
+                Some(row) => *row += &(" ".repeat(offset - display_width(row)) + &text),
                 None => rows.push(format!("{:offset$}{text}", "")),
             }
         }
@@ -136,9 +138,9 @@ impl Listing<'_> {
 
 /// `text`, or its beginning.
 fn within(text: &str, width: usize) -> String {
-    match length(text) <= width {
+    match display_width(text) <= width {
         true => text.into(),
-        false => text.chars().take(width.saturating_sub(2)).chain("..".chars()).take(width).collect(),
+        false => [prefix_within(text, width.saturating_sub(2)), prefix_within("..", width)].concat(),
     }
 }
 
@@ -151,7 +153,7 @@ mod tests {
         let point = |offset: usize| {
             [
                 1 + source[..offset].matches('\n').count(),
-                1 + length(source[..offset].rsplit('\n').next().unwrap()),
+                1 + display_width(source[..offset].rsplit('\n').next().unwrap()),
             ]
         };
         let annotation = |&(kind, code, text): &(SiteKind, &str, &str)| {
@@ -208,7 +210,9 @@ mod tests {
         );
         for width in 12..60 {
             assert!(
-                rows("    let (one, two) = f();", width, &values).iter().all(|row| length(row) <= width),
+                rows("    let (one, two) = f();", width, &values)
+                    .iter()
+                    .all(|row| display_width(row) <= width),
                 "{width}"
             );
         }

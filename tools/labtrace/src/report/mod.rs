@@ -16,7 +16,7 @@ pub use self::excerpt::Excerpt;
 pub(crate) use self::layout::lines_of;
 pub use self::layout::{Layout, fit_text, in_columns};
 pub use self::listing::{Annotation, Listing, indentation, source_lines};
-pub use self::wrap::wrap;
+pub use self::wrap::{display_width, prefix_within, wrap};
 use crate::describe::Line;
 use crate::event::Index;
 
@@ -27,7 +27,18 @@ pub struct Report {
     pub heading: Option<Heading>,
     /// The ID of the violated rule; `None` for a course's own rule.
     pub rule: Option<String>,
+    /// What that rule prevents. Reports do not print it, because the run need not show it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub harm: Option<Harm>,
     pub sections: Vec<Section>,
+}
+
+/// The harm that a rule prevents.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Harm {
+    pub text: String,
+    /// True for a rule about what is on disk. A test does not wait for the crash that would do the harm.
+    pub needs_crash: bool,
 }
 
 /// Identifies the failed run.

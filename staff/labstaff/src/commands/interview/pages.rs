@@ -28,23 +28,35 @@ pub(super) fn sheet(name: &str, questions: &[Question]) -> String {
     page(&format!("Interview: {name}"), &(element("p", &introduction) + &questions))
 }
 
-/// The pages that only the interviewer sees, one for each question. `reasons` says why there are too few.
+/// The pages that only the interviewer sees: one with all answers, and then each answer's run. `reasons` says why
+/// there are too few.
 pub(super) fn key(name: &str, questions: &[Question], reasons: &[String]) -> String {
     let mut body = element(
         "p",
-        &format!("For the staff only. Each answer is one run of the changed code. {ALTERNATIVES}"),
+        &format!(
+            "For the staff only. Each answer is one run of the changed code. {ALTERNATIVES} This page \
+             is enough for the interview; the others show the runs."
+        ),
     );
     for reason in reasons {
         body += &element("pre", &format!("Too few questions: {reason}"));
     }
     for (question, number) in questions.iter().zip(1..) {
-        let answer = question.answer().into_iter();
-        let answer: String =
-            answer.map(|(label, text)| element("dt", label) + &element("dd", &text)).collect();
+        let answer =
+            question.answer().into_iter().map(|(label, text)| element("dt", label) + &element("dd", &text));
+        let changed = question.diff.iter().filter(|line| line.kind != LineKind::Kept);
+        body += &format!(
+            "{}{}<dl>\n{}</dl>\n",
+            heading(question, number),
+            diff(changed),
+            String::from_iter(answer)
+        );
+    }
+    for (question, number) in questions.iter().zip(1..) {
         let mut report = question.report.clone();
         report.insert(SectionKind::Note, "to repeat this run, make the change in the student's files");
         body += &format!(
-            "<section class=\"key\">\n{}<dl>\n{answer}</dl>\n{}{}</section>\n",
+            "<section class=\"key\">\n{}{}{}</section>\n",
             change(question, number),
             diagram(question).unwrap_or_default(),
             element("pre", &report.render(Layout::Terminal(REPORT_WIDTH)))
@@ -54,7 +66,15 @@ pub(super) fn key(name: &str, questions: &[Question], reasons: &[String]) -> Str
 }
 
 /// A question's heading and its change.
-fn change(Question { file, function, diff, .. }: &Question, number: usize) -> String {
+fn change(question: &Question, number: usize) -> String {
+    heading(question, number) + &diff(question.diff.iter())
+}
+
+fn heading(Question { file, function, .. }: &Question, number: usize) -> String {
+    element("h2", &format!("{number}. {function}, in {file}"))
+}
+
+fn diff<'a>(lines: impl Iterator<Item = &'a DiffLine>) -> String {
     let line = |line: &DiffLine| {
         let class = match line.kind {
             LineKind::Kept => "",
@@ -63,8 +83,7 @@ fn change(Question { file, function, diff, .. }: &Question, number: usize) -> St
         };
         format!("<div{class}>{}</div>\n", escape(&(line.margin() + &line.text)))
     };
-    let heading = element("h2", &format!("{number}. {function}, in {file}"));
-    format!("{heading}<div class=\"diff\">\n{}</div>\n", diff.iter().map(line).collect::<String>())
+    format!("<div class=\"diff\">\n{}</div>\n", lines.map(line).collect::<String>())
 }
 
 /// The end of a question's run, over the longest time span whose messages can be told apart.
@@ -94,7 +113,7 @@ fn page(title: &str, body: &str) -> String {
 mod tests {
     use lab::run::traces::PackedTrace;
     use labgrading::Catalog;
-    use labtrace::report::Report;
+    use labtrace::report::{Harm, Report};
 
     use super::*;
 
@@ -111,7 +130,10 @@ mod tests {
             rule: "a term has at most one leader".into(),
             summary: format!("two leaders {MARKUP}"),
             faults: vec!["crashes"],
-            report: Report::from_text(&format!("S0 printed {MARKUP}")),
+            report: Report {
+                harm: Some(Harm { text: "A write is lost.".into(), needs_crash: false }),
+                ..Report::from_text(&format!("S0 printed {MARKUP}"))
+            },
             trace: PackedTrace::of(""),
         }
     }
@@ -119,10 +141,16 @@ mod tests {
     #[test]
     fn a_submissions_text_stays_text() {
         let (sheet, key) = (sheet(MARKUP, &[question()]), key(MARKUP, &[question()], &[MARKUP.into()]));
-        for (page, count) in [(sheet, 5), (key, 8)] {
+        for (page, count) in [(sheet, 5), (key, 11)] {
             assert!(!page.contains("<script"), "{page}");
             assert_eq!(page.matches("&lt;script&gt;").count(), count, "{page}");
         }
+    }
+
+    #[test]
+    fn the_keys_first_page_has_every_answer_with_its_harm() {
+        let key = key("ann", &[question(), question(), question()], &[]);
+        assert_eq!(key.split("<section").next().unwrap().matches("A write is lost.").count(), 3);
     }
 
     #[test]

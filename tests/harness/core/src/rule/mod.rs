@@ -20,6 +20,7 @@ macro_rules! rules {
 }
 
 pub(crate) mod causes;
+mod harm;
 mod kv;
 mod membership;
 mod raft;

@@ -106,6 +106,7 @@ pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: R
     let mut report = Report {
         heading: Some(Heading { test: test.id.clone(), seed, at: violation.at, class: class.to_string() }),
         rule: violation.rule.id().map(String::from),
+        harm: violation.rule.harm(),
         sections: vec![Section::new(SectionKind::Observed, "", observed)],
     };
     if matches!(class, Class::NotStarted | Class::KitFault) {
