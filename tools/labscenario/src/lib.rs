@@ -23,9 +23,6 @@ mod runner;
 
 mod search;
 
-// Without this, cargo would warn that the dependency is unused. The manifest explains it.
-use unicode_ident as _;
-
 pub use self::events::Site;
 pub use self::outcome::{ClockReading, Outcome, Skip};
 pub use self::parse::{BYTES_MAX, ParseError};

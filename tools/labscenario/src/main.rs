@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
+use std::path::{Path, PathBuf};
 use std::process::{self, Command, ExitCode};
 
 use clap::{Parser, Subcommand};
@@ -13,6 +14,7 @@ use labscenario::{
     Action, BYTES_MAX, ClockReading, Conclusion, Ending, Execution, Outcome, Runner, Scenario, Search, Skip,
     Step, Support, serve_search,
 };
+use labtrace::report::{Report, source_lines};
 use labtrace::{TraceFile, Verdict, micros, seconds};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -66,6 +68,9 @@ enum Mode {
         /// Give no verdict if a fault is skipped
         #[arg(long)]
         retest: bool,
+        /// The kit from which the report quotes code
+        #[arg(long)]
+        sources: Option<PathBuf>,
     },
     /// Search for a scenario that fails. Prints lines that begin with `progress: `, and then the report
     Search {
@@ -93,7 +98,9 @@ fn main() -> ExitCode {
     ]);
     let result = match mode {
         Mode::Run { name } => run(&name, mark_verdict),
-        Mode::Check { file, strict, retest } => check(file, strict, retest, options, mark_verdict),
+        Mode::Check { file, strict, retest, sources } => {
+            check(file, strict, retest, sources, options, mark_verdict)
+        }
         Mode::Search { search: parameters, out } => search(&parameters, out, &options),
         Mode::Worker => {
             serve_search();
@@ -134,6 +141,7 @@ fn check(
     file: String,
     strict: bool,
     retest: bool,
+    sources: Option<PathBuf>,
     options: String,
     mark_verdict: bool,
 ) -> Result<ExitCode, String> {
@@ -161,7 +169,7 @@ fn check(
         outcomes.iter().zip(&required).any(|(outcome, &is_required)| is_required && outcome.skip.is_some())
     };
     let is_inconclusive = misses_fault.clone();
-    let execution = execute(runner, move |Execution { hash, failure, outcomes, .. }| {
+    let execution = execute(runner, move |Execution { hash, failure, outcomes, trace, .. }| {
         for (step, outcome) in scenario.steps.iter().zip(outcomes) {
             // After a failure, a step that was still waiting needs no warning.
             if let Err(reason) = &outcome.fired
@@ -179,7 +187,13 @@ fn check(
         let run = format!("{file}  seed {}  t={}s  hash {hash:016x}", scenario.seed, seconds(end));
         let count = format!("{} of {} actions skipped", skipped(outcomes), outcomes.len());
         let verdict = match failure {
-            Some(failure) => format!("{}  hash      {hash:016x}\n{replay}", failure.report),
+            Some(failure) => {
+                let quoting = || Some(with_code(trace.as_ref()?.report.clone()?, sources.as_ref()?));
+                format!(
+                    "{}  hash      {hash:016x}\n{replay}",
+                    quoting().unwrap_or_else(|| failure.report.clone())
+                )
+            }
             None if skipped(outcomes) == 0 => format!("PASS {run}"),
             None if is_inconclusive(outcomes) => format!(
                 "INCONCLUSIVE {run}\n  No rule was violated, but a fault was skipped, so the bug may still be there.\n  \
@@ -226,6 +240,17 @@ fn search(search: &Search, out: Option<String>, options: &str) -> Result<ExitCod
         Ending::OutOfTime => ExitCode::from(UNDECIDED),
         _ => ExitCode::FAILURE,
     })
+}
+
+/// Renders a report with the lines of its excerpts, from those files in `root` that are unchanged since the build.
+fn with_code(mut report: Report, root: &Path) -> String {
+    for excerpt in report.excerpts() {
+        let text = std::fs::read_to_string(root.join(&excerpt.file)).unwrap_or_default();
+        if excerpt.hash == Some(labgrading::text_hash(text.as_bytes())) {
+            excerpt.source = source_lines(&text);
+        }
+    }
+    report.to_string()
 }
 
 /// A file name that overwrites no other counterexample, since those serve as regression tests.

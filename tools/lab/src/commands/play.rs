@@ -123,6 +123,7 @@ pub fn play_with(
     match (arguments.kind()?, &arguments.run) {
         (_, Some(file)) if arguments.check || arguments.retest => {
             return or_students(kit, runner, Subject::of_file(Path::new(file)))?.check(
+                kit,
                 Path::new(file),
                 arguments.strict.then_some("--strict").or(arguments.retest.then_some("--retest")),
             );

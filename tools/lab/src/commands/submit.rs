@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use labgrading::text::decode;
-use labgrading::{Catalog, Lab, bytes_hash};
+use labgrading::{Catalog, Lab, bytes_hash, files_under};
 use serde::{Deserialize, Serialize};
 
 use crate::build::{submission, syntax};
@@ -101,12 +101,13 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
         put(format_args!("  {path:<32}  {bytes:>7} bytes\n"));
     }
     put("\n");
+    note_documents(kit);
     let changes = ungraded::changes(kit).unwrap_or_else(|error| {
         warn(&format!("cannot compare your kit with the grader's: {error}"));
         Vec::new()
     });
     if changes.is_empty() {
-        put(score(&manifest));
+        put(score(&manifest, &last));
         warn_about_syntax(&sources);
         return Ok(());
     }
@@ -115,7 +116,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
     match submission::first_broken_lab(catalog, kit, &sources) {
         Ok(None) => {
             say("It compiles, but its score may differ without them.\n");
-            put(score(&manifest));
+            put(score(&manifest, &last));
         }
         Ok(Some((lab, errors))) => report_broken(lab, &errors),
         Err(Error::Interrupted(_)) => warn("the check was interrupted, so the archive may not compile"),
@@ -216,16 +217,47 @@ fn salvage(kit: &Kit, path: String) -> Option<SourceFile> {
     Some(SourceFile { path, text })
 }
 
-fn score(manifest: &Manifest) -> String {
+/// Names the documents beside the student's code, which they may expect to be submitted.
+fn note_documents(kit: &Kit) {
+    let files = students::labs()
+        .iter()
+        .flat_map(|lab| files_under(&kit.root().join(lab.source())).unwrap_or_default());
+    let mut documents = Vec::from_iter(files.filter(|file| {
+        file.extension().is_some_and(|own| {
+            ["md", "txt", "pdf", "docx", "tex"].iter().any(|known| own.eq_ignore_ascii_case(known))
+        })
+    }));
+    documents.sort();
+    for file in documents {
+        let path = file.strip_prefix(kit.root()).unwrap_or(&file).display();
+        warn(&format!(
+            "{path} is not in the archive, which has only code\n  If your course asks for it, hand it \
+             in separately."
+        ));
+    }
+}
+
+fn score(manifest: &Manifest, last: &SavedGrades) -> String {
+    let (tested, untested): (Vec<_>, Vec<_>) =
+        manifest.stages.iter().partition(|stage| last.of_stage(&stage.id).next().is_some());
+    if tested.is_empty() {
+        return "No test has run in this kit yet. To see your score, run cargo lab test.\n".into();
+    }
     let (points, possible) =
-        manifest.stages.iter().fold((0, 0), |sum, stage| (sum.0 + stage.points, sum.1 + stage.max_points));
+        tested.iter().fold((0, 0), |sum, stage| (sum.0 + stage.points, sum.1 + stage.max_points));
     let mut text = "Your latest score:".to_owned();
-    for Points { id, points, max_points } in &manifest.stages {
+    for Points { id, points, max_points } in tested {
         text.push_str(&format!("  {} {points}/{max_points}", id.to_uppercase()));
     }
     text.push_str(&format!("\nTotal: {points} of {possible}."));
+    if !untested.is_empty() {
+        text += &format!(
+            " Not tested yet: {}.",
+            Vec::from_iter(untested.iter().map(|stage| stage.id.to_uppercase())).join(", ")
+        );
+    }
     if !manifest.is_up_to_date {
-        text.push_str(" Your files have changed since then: run cargo lab test, then submit again.");
+        text.push_str("\nYour files have changed since then: run cargo lab test, then submit again.");
     }
     text + "\n"
 }

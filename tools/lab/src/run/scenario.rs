@@ -17,6 +17,7 @@ use super::{installed, process};
 use crate::error::Error;
 use crate::exit::{FAILED, PASSED, UNDECIDED, WRONG_USAGE};
 use crate::kit::Kit;
+use crate::kit::sources::HIDE_SOURCE;
 use crate::os::archive::{read_file, read_within};
 use crate::terminal::{self, interrupt};
 
@@ -163,9 +164,13 @@ impl Runner {
     }
 
     /// Runs a scenario file as a test, prints the verdict, and returns the exit code.
-    pub(crate) fn check(&self, file: &Path, option: Option<&str>) -> Result<u8, Error> {
-        let exited =
-            self.execute(self.command("check").arg(MARK_VERDICT).args(option).arg("--").arg(file), "")?;
+    pub(crate) fn check(&self, kit: &Kit, file: &Path, option: Option<&str>) -> Result<u8, Error> {
+        let mut command = self.command("check");
+        // Any option selects code that is not the student's.
+        if self.options.is_empty() && std::env::var_os(HIDE_SOURCE).is_none() {
+            command.arg("--sources").arg(kit.root());
+        }
+        let exited = self.execute(command.arg(MARK_VERDICT).args(option).arg("--").arg(file), "")?;
         let name = file.display().to_string();
         let has_verdict = exited.has_verdict;
         let (code, text) = match exited.status.code() {
@@ -228,7 +233,10 @@ mod tests {
     #[test]
     fn a_process_that_exits_without_a_verdict_fails_as_in_a_graded_test() {
         let runner = super::Runner::new("true".into(), "");
-        assert_eq!(runner.check("a.scenario".as_ref(), None).unwrap(), super::FAILED);
+        assert_eq!(
+            runner.check(&super::Kit::at(".".into(), ".".into()), "a.scenario".as_ref(), None).unwrap(),
+            super::FAILED
+        );
         let report = runner.run("a.scenario", "").unwrap_err().to_string();
         assert!(report.starts_with("FAIL a.scenario") && report.contains("without a verdict"), "{report}");
     }

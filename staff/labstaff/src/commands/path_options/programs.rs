@@ -26,7 +26,7 @@ const PROGRAMS: [(&str, &str, Option<&str>); 16] = [
     ("labplay", "runner scenario sources trace", None),
     ("labquiz", "", None),
     ("labrpc counter", "", None),
-    ("labscenario", "file out", Some("staff/labstaff/tests/kits/outputs.rs")),
+    ("labscenario", "file out sources", Some("staff/labstaff/tests/kits/outputs.rs")),
     ("labtxn", "", None),
     ("labtxn scale", "", Some("staff/labstaff/tests/kits/outputs.rs")),
     ("harness stories", "", Some("experiments/src/command/tests.rs")),
