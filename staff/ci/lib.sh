@@ -158,16 +158,10 @@ seed_copy() {
     seed_target "$2"
 }
 
-# Seeds the work tree in which `cargo lab` builds submissions, bugs and the outputs of the book.
-seed_work_tree() {
-    build_lab
-    seed_copy "$target/lab/work" "$target/lab/target"
-}
-
 # expect_no_changes ARGUMENT...: runs a `cargo lab` command that regenerates files, in a copy of the checkout. Fails if
 # any of them is out of date.
 expect_no_changes() {
-    seed_work_tree
+    build_lab
     rm -rf "$work"/{committed,generated}
     copy_checkout "$work/committed"
     cp -a "$work/committed" "$work/generated"
