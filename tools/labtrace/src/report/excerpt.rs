@@ -57,13 +57,17 @@ impl Excerpt {
             lines.partition_point(|line| line < self.statement.start()),
             lines.partition_point(|line| line <= self.statement.end()),
         );
-        let (mut shown, mut used, after) = (BTreeMap::new(), 0, ROWS_AFTER.min(lines.len() - end));
+        let later = lines[end..].iter().take(height);
+        let after: usize = later.map(|&number| self.rows_of(listing, number, is_skipped(number)).len()).sum();
+        // Earlier lines may take one more row of the first screen, unless that would displace a later one.
+        let through_statement = lead
+            .min(height)
+            .saturating_sub(ROWS_AFTER.min(lines.len() - end))
+            .max(lead.saturating_sub(1).min(height.saturating_sub(after)));
+        let (mut shown, mut used) = (BTreeMap::new(), 0);
         for (group, height) in [
             (lines[first..end].to_vec(), height),
-            (
-                lines[..first].iter().rev().copied().collect(),
-                lead.saturating_sub(after.min(1)).min(height.saturating_sub(after)),
-            ),
+            (lines[..first].iter().rev().copied().collect(), through_statement),
             (lines[end..].to_vec(), height),
         ] {
             for number in group {
