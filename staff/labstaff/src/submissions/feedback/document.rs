@@ -7,9 +7,10 @@ const STYLE: &str = "\
 :root { color-scheme: light dark; }
 body { font: 16px/1.5 system-ui, sans-serif; max-width: 52rem; margin: 2rem auto; padding: 0 1rem; }
 h1, td { overflow-wrap: break-word; }
+h1 { font-size: 1.5rem; }
 h2 { font-size: 1.2rem; margin-top: 2.5rem; }
 pre { font: 13px/1.5 ui-monospace, monospace; padding: 8px; overflow: auto; background: light-dark(#f1f3f5, #20252b); }
-table { border-collapse: collapse; width: 100%; margin: 1rem 0; }
+table { border-collapse: collapse; width: 100%; margin: 1rem 0; font-size: 14px; }
 td, th { text-align: left; vertical-align: top; padding: 3px 16px 3px 0; border-bottom: 1px solid #8884; }
 tr > :last-child { text-align: right; white-space: nowrap; padding-right: 0; }
 tfoot { font-weight: bold; }

@@ -9,8 +9,10 @@ use crate::submissions::report::{Report, Score};
 pub(super) enum Reason<'a> {
     NotRun,
     Unfinished,
-    /// The violated rule or, for a failure without one, such as a crashed process, its summary.
+    /// The text of the violated rule.
     Violation(&'a str),
+    /// The summary of a failure without a recorded rule, such as a crashed process.
+    Failure(&'a str),
 }
 
 /// The tests that failed for one reason.
@@ -24,11 +26,12 @@ impl Loss<'_> {
         self.tests.iter().map(|(score, _)| score.lost()).sum()
     }
 
-    pub(super) fn title(&self) -> &str {
+    pub(super) fn title(&self) -> String {
         match self.reason {
-            Reason::NotRun => "Not run",
-            Reason::Unfinished => "Unfinished work",
-            Reason::Violation(rule) => rule,
+            Reason::NotRun => "Not run".into(),
+            Reason::Unfinished => "Unfinished work".into(),
+            Reason::Violation(rule) => format!("Violated: {rule}"),
+            Reason::Failure(summary) => summary.into(),
         }
     }
 }
@@ -46,7 +49,8 @@ pub(super) fn losses<'a>(report: &'a Report, details: &'a Details) -> Vec<Loss<'
             (Some(_), _) if details.unfinished.includes(score.stage()) => Reason::Unfinished,
             (Some(_), Some(test)) => {
                 let alike = featured.iter().copied().find(|other| other.cause == test.cause).unwrap_or(test);
-                Reason::Violation(test.rule.as_deref().or(alike.summary.as_deref()).unwrap_or("Failed"))
+                let failure = Reason::Failure(alike.summary.as_deref().unwrap_or("Failed"));
+                test.rule.as_deref().map_or(failure, Reason::Violation)
             }
             _ if score.lost() > 0 => Reason::NotRun,
             _ => continue,
@@ -58,7 +62,7 @@ pub(super) fn losses<'a>(report: &'a Report, details: &'a Details) -> Vec<Loss<'
     }
     losses.sort_by_cached_key(|loss| {
         let is_among = |test: &&TestDetails| loss.tests.iter().any(|(score, _)| score.id == test.id);
-        matches!(loss.reason, Reason::Violation(_))
+        matches!(loss.reason, Reason::Violation(_) | Reason::Failure(_))
             .then(|| featured.iter().position(is_among).unwrap_or(usize::MAX))
     });
     losses

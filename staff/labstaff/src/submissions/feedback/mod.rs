@@ -65,8 +65,11 @@ pub(super) fn feedback(report: &Report, details: &Details, scaling: Scaling) -> 
     blocks.extend(details.unbuilt_lab.as_ref().map(|lab| Block::Heading(format!("Lab {lab} was not built"))));
     blocks.extend((!details.errors.is_empty()).then(|| Block::Preformatted(details.errors.clone())));
     for (number, loss) in (1..).zip(&losses) {
-        blocks.extend([Block::Heading(format!("{number}. {}", loss.title())), failed_tests(loss)]);
-        blocks.extend(reports(loss, details));
+        blocks.push(Block::Heading(format!("{number}. {}", loss.title())));
+        let mut section = reports(loss, details);
+        // The list of unfinished tests is long, and matters less than the next one.
+        section.insert(if loss.reason == Reason::Unfinished { section.len() } else { 0 }, failed_tests(loss));
+        blocks.extend(section);
     }
     Document { title: format!("{}: {} points", report.name, report.out_of()), blocks }
 }
