@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::own_tests::{is_in_module, submodule_folder};
 
-type Files = BTreeMap<String, Vec<u8>>;
+/// File contents, keyed by path.
+type Sources = BTreeMap<String, Vec<u8>>;
 
 /// Removes them from the student versions in `files`, and returns their paths. `original` reads the staff's version.
-pub(super) fn remove(files: &mut Files, original: impl Fn(&str) -> Vec<u8>) -> Vec<String> {
+pub(super) fn remove(files: &mut Sources, original: impl Fn(&str) -> Vec<u8>) -> Vec<String> {
     let sources = || files.iter().filter(|(path, _)| path.ends_with(".rs"));
     let mut pending = Vec::new();
     for (path, released) in sources() {
@@ -33,7 +34,7 @@ pub(super) fn remove(files: &mut Files, original: impl Fn(&str) -> Vec<u8>) -> V
 }
 
 /// The files that the code of the file at `path` declares or includes.
-fn used_by<'a>(path: &str, code: &[u8], files: &'a Files) -> BTreeSet<&'a String> {
+fn used_by<'a>(path: &str, code: &[u8], files: &'a Sources) -> BTreeSet<&'a String> {
     let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
     // A file in `tests` is the root of a crate.
     let modules = if folder.rsplit('/').next() == Some("tests") { folder } else { submodule_folder(path) };
@@ -89,7 +90,7 @@ mod tests {
             ("tests/b.rs", "mod shared;"),
             ("tests/shared.rs", ""),
         ];
-        let originals = Files::from(originals.map(|(path, code)| (path.into(), code.into())));
+        let originals = Sources::from(originals.map(|(path, code)| (path.into(), code.into())));
         let mut files =
             originals.iter().map(|(path, code)| (path.clone(), for_students(code).unwrap())).collect();
         let hidden = remove(&mut files, |path| originals[path].clone());
