@@ -11,13 +11,13 @@ use labkv::{GetArgs, GetReply, SwapArgs};
 use labrpc::{Event, Leg, Message, NodeId, Observer, What};
 use labshard::transactions::TransactionId;
 use labshard::{
-    Action, CONFIGURATIONS, Content, DeleteArgs, ExecuteArgs, FreezeArgs, GroupId, InstallArgs, Line,
-    Outcome, ShardId, Write, WrongLeader, shard_of,
+    Action, CONFIGURATIONS, Content, ExecuteArgs, GroupId, Line, Outcome, ShardId, Write, WrongLeader,
+    shard_of,
 };
 use labtrace::{ShardChange, ShardEvent};
 
 use crate::fake_servers::FakeServers;
-use crate::migrations::{Migrations, MoveRequest, Step};
+use crate::migrations::{Migrations, MoveRequest, Step, move_request_in};
 use crate::sequence_numbers::SequenceNumbers;
 use crate::transactions::{TransactionRequest, Transactions};
 use crate::{CONFIG_NODE, LIST};
@@ -483,17 +483,6 @@ pub(super) fn call_of(ExecuteArgs { key, action, .. }: &ExecuteArgs) -> String {
         Action::Write(Write::Put(value)) => format!("put({key:?}, {value:?})"),
         Action::Write(Write::Append(value)) => format!("append({key:?}, {value:?})"),
     }
-}
-
-/// The migration step in `body`, with the shard data if it is an Install.
-pub(super) fn move_request_in(body: &dyn Any, group: GroupId) -> Option<(MoveRequest, Option<&Content>)> {
-    let freeze = body.downcast_ref().map(|&FreezeArgs { shard, number }| (Step::Freeze, shard, number, None));
-    let install = body
-        .downcast_ref()
-        .map(|args: &InstallArgs| (Step::Install, args.shard, args.number, Some(&args.content)));
-    let delete = body.downcast_ref().map(|&DeleteArgs { shard, number }| (Step::Delete, shard, number, None));
-    let (step, shard, number, content) = freeze.or(install).or(delete)?;
-    Some((MoveRequest { number, shard, step, group }, content))
 }
 
 /// The value in `body`, if it is an `Ok` reply of this type.

@@ -4,11 +4,12 @@
 //! *acknowledges* it. Each check uses whichever of the two events is more permissive, so delayed and duplicate
 //! messages and concurrent controllers never cause a false alarm.
 
+use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display, Formatter};
 
 use harness_core::{Violation, rule};
-use labshard::{Config, Content, GroupId, Line, ShardId};
+use labshard::{Config, Content, DeleteArgs, FreezeArgs, GroupId, InstallArgs, Line, ShardId};
 
 use crate::balance::check_change;
 
@@ -41,6 +42,17 @@ pub(super) struct MoveRequest {
     pub(super) shard: ShardId,
     pub(super) step: Step,
     pub(super) group: GroupId,
+}
+
+/// The migration step in `body`, with the shard data if it is an Install.
+pub(super) fn move_request_in(body: &dyn Any, group: GroupId) -> Option<(MoveRequest, Option<&Content>)> {
+    let freeze = body.downcast_ref().map(|&FreezeArgs { shard, number }| (Step::Freeze, shard, number, None));
+    let install = body
+        .downcast_ref()
+        .map(|args: &InstallArgs| (Step::Install, args.shard, args.number, Some(&args.content)));
+    let delete = body.downcast_ref().map(|&DeleteArgs { shard, number }| (Step::Delete, shard, number, None));
+    let (step, shard, number, content) = freeze.or(install).or(delete)?;
+    Some((MoveRequest { number, shard, step, group }, content))
 }
 
 impl Display for MoveRequest {

@@ -11,8 +11,7 @@ use labraft::Index;
 use labrpc::{Event, Leg, What};
 use labshard::{Content, GroupId, WrongLeader};
 
-use crate::call_log::move_request_in;
-use crate::migrations::MoveRequest;
+use crate::migrations::{MoveRequest, move_request_in};
 
 #[derive(Default)]
 pub(super) struct StepCommits {
