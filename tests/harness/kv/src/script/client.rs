@@ -1,6 +1,5 @@
 //! The student's clients, run against scripted servers.
 
-use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::rc::Rc;
@@ -53,7 +52,7 @@ pub struct ClientScript {
     fakes: Arc<Mutex<FakeServers>>,
     clients: Vec<(NodeId, Slot)>,
     random: Stream,
-    outage_end: Cell<Duration>,
+    outage_end: std::sync::Mutex<Duration>,
 }
 
 /// The state that the scripted servers share.
@@ -132,7 +131,7 @@ impl ClientScript {
     pub fn begin_outage(&self, span: Duration, silent: bool) {
         let (world, fakes) = (self.context.world().clone(), self.fakes.clone());
         self.refuse_next(usize::MAX);
-        self.outage_end.set(world.now() + span);
+        *self.outage_end.lock().expect("no holder panics") = world.now() + span;
         let lost = LinkRule {
             links: Links::All,
             kinds: Kinds::All,
@@ -180,7 +179,8 @@ impl ClientScript {
     ) -> (Vec<Tried>, T) {
         let (node, slot) = self.clients[client].clone();
         let code = move || call(&slot.lock().clone().expect("a client that was started has code"));
-        let outage = self.outage_end.get().saturating_sub(self.context.world().now());
+        let outage_end = *self.outage_end.lock().expect("no holder panics");
+        let outage = outage_end.saturating_sub(self.context.world().now());
         let returned = self.context.world().on_named(node, "client", outage + OPERATION_WITHIN, code);
         let tried = self.tried(value);
         let asked: Vec<String> = tried.iter().map(|tried| format!("S{}", tried.server)).collect();
