@@ -41,8 +41,8 @@ pub struct Excerpt {
 type Row = (Option<usize>, char, String);
 
 impl Excerpt {
-    /// The rows for `width` columns. There are at most `height`, unless the statement alone needs more. The statement
-    /// ends within the first `lead`.
+    /// The rows for `width` columns. There are at most `height`, unless the statement and the change before it
+    /// need more. The statement starts within the first `lead`.
     fn rows(&self, width: usize, lead: usize, height: usize) -> Vec<Row> {
         let context = *self.context.start()..=self.source.len().min(*self.context.end());
         let lines = Vec::from_iter(context.filter(|&number| self.is_code(number)));
@@ -57,13 +57,24 @@ impl Excerpt {
             lines.partition_point(|line| line < self.statement.start()),
             lines.partition_point(|line| line <= self.statement.end()),
         );
-        let later = lines[end..].iter().take(height);
-        let after: usize = later.map(|&number| self.rows_of(listing, number, is_skipped(number)).len()).sum();
-        // Earlier lines may take one more row of the first screen, unless that would displace a later one.
-        let through_statement = lead
-            .min(height)
-            .saturating_sub(ROWS_AFTER.min(lines.len() - end))
-            .max(lead.saturating_sub(1).min(height.saturating_sub(after)));
+        let count = |lines: &[usize]| -> usize {
+            lines
+                .iter()
+                .take(height)
+                .map(|&number| self.rows_of(listing, number, is_skipped(number)).len())
+                .sum()
+        };
+        // The last change before the statement may be its cause, so it may push the statement's end off the screen.
+        let has_change =
+            |&number: &usize| self.changes.iter().any(|(line, _)| self.last_code_line(*line) == number);
+        let change =
+            lines[..first].iter().rposition(has_change).filter(|&at| count(&lines[at..first]) < lead);
+        let (from_change, after) = (change.map_or(0, |at| count(&lines[at..end])), count(&lines[end..]));
+        let height = if after <= ROWS_AFTER { height.max(from_change + after) } else { height };
+        let wanted = lead.saturating_sub(1).max(from_change);
+        // Beyond their usual share, earlier lines displace no later one.
+        let usual = lead.min(height).saturating_sub(ROWS_AFTER.min(lines.len() - end));
+        let through_statement = usual.max(wanted.min(height.saturating_sub(after)));
         let (mut shown, mut used) = (BTreeMap::new(), 0);
         for (group, height) in [
             (lines[first..end].to_vec(), height),
