@@ -37,7 +37,7 @@ fn set_executable(file: &Path, is_executable: bool) -> std::io::Result<()> {
     use std::os::unix::fs::PermissionsExt;
 
     let old = file.metadata()?.permissions().mode();
-    // Whoever may read it may run it, which respects the umask.
+    // Copy the read bits to the execute bits, which respects the umask.
     let new = if is_executable { old | (old & 0o444) >> 2 } else { old & !0o111 };
     if new == old { Ok(()) } else { std::fs::set_permissions(file, PermissionsExt::from_mode(new)) }
 }
@@ -47,7 +47,7 @@ fn set_executable(_: &Path, _: bool) -> std::io::Result<()> {
     Ok(())
 }
 
-/// True if the file's owner may run it. Always false on Windows.
+/// True if the owner's execute bit is set. Always false on Windows.
 pub fn is_executable(file: &Path) -> bool {
     #[cfg(unix)]
     let has_bit = |file: std::fs::Metadata| std::os::unix::fs::MetadataExt::mode(&file) & 0o100 != 0;
