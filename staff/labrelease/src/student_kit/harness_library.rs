@@ -6,10 +6,9 @@
 //! dependencies, which `cargo test --test kv_3a` and students' own tests need. In the staff's kit, the library stays
 //! in the package that other projects depend on.
 
-use std::collections::BTreeMap;
-
 use toml_edit::{DocumentMut, InlineTable, Item, Value, value};
 
+use super::Files;
 use super::lockfile;
 use super::manifest::{self, ROOT};
 
@@ -47,7 +46,7 @@ test = false
 "#;
 
 /// Gives the library its own package, and moves the examples to `tests/labtest`. The lock file must be pruned afterwards.
-pub(super) fn split_off(files: &mut BTreeMap<String, Vec<u8>>) -> Result<(), String> {
+pub(super) fn split_off(files: &mut Files) -> Result<(), String> {
     let mut root = manifest::parse(ROOT, &files[ROOT])?;
     let mut shared = root.clone();
     shared.retain(|key, _| matches!(key, "features" | "dependencies" | "lints"));

@@ -1,20 +1,18 @@
 //! Removes the files that only omitted code declares as modules, or includes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use super::own_tests::{is_in_module, submodule_folder};
+use super::Files;
+use super::modules::used_by;
 
-/// File contents, keyed by path.
-type Sources = BTreeMap<String, Vec<u8>>;
-
-/// Removes them from the student versions in `files`, and returns their paths. `original` reads the staff's version.
-pub(super) fn remove(files: &mut Sources, original: impl Fn(&str) -> Vec<u8>) -> Vec<String> {
+/// Removes them from `files`, the student versions of `originals`, and returns their paths.
+pub(super) fn remove(files: &mut Files, originals: &Files) -> Vec<String> {
     let sources = || files.iter().filter(|(path, _)| path.ends_with(".rs"));
     let mut pending = Vec::new();
     for (path, released) in sources() {
-        let whole = original(path);
-        if whole != *released {
-            pending.extend(&used_by(path, &whole, files) - &used_by(path, released, files));
+        let whole = &originals[path];
+        if whole != released {
+            pending.extend(&used_by(path, whole, files) - &used_by(path, released, files));
         }
     }
     let mut hidden = BTreeSet::new();
@@ -33,48 +31,9 @@ pub(super) fn remove(files: &mut Sources, original: impl Fn(&str) -> Vec<u8>) ->
     hidden
 }
 
-/// The files that the code of the file at `path` declares or includes.
-fn used_by<'a>(path: &str, code: &[u8], files: &'a Sources) -> BTreeSet<&'a String> {
-    let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
-    // A file in `tests` is the root of a crate.
-    let modules = if folder.rsplit('/').next() == Some("tests") { folder } else { submodule_folder(path) };
-    let file = |path: String| files.get_key_value(&path).map(|(path, _)| path);
-    let (mut used, mut has_path) = (BTreeSet::new(), false);
-    for line in String::from_utf8_lossy(code).lines().filter_map(|line| line.split("//").next()) {
-        for start in ["#[path", "include!(", "include_str!(", "include_bytes!("] {
-            let relative = line.split_once(start).and_then(|(_, rest)| rest.split('"').nth(1));
-            // Data elsewhere, such as a chapter, has other uses.
-            let own = relative.filter(|relative| relative.ends_with(".rs") || !relative.starts_with(".."));
-            used.extend(own.and_then(|relative| file(joined(folder, relative))));
-        }
-        has_path |= line.contains("#[path");
-        let Some(name) = line.split_whitespace().skip_while(|word| *word != "mod").nth(1) else { continue };
-        let module = format!("{modules}/{}", name.trim_start_matches("r#").trim_end_matches([';', '{']));
-        if line.contains('{') {
-            used.extend(files.keys().filter(|path| is_in_module(path, &module)));
-        } else if !has_path {
-            used.extend([".rs", "/mod.rs"].into_iter().filter_map(|end| file(format!("{module}{end}"))));
-        }
-        has_path = false;
-    }
-    used
-}
-
-fn joined(folder: &str, relative: &str) -> String {
-    let mut parts = Vec::new();
-    for part in folder.split('/').chain(relative.split('/')) {
-        match part {
-            "" | "." => {}
-            ".." => _ = parts.pop(),
-            name => parts.push(name),
-        }
-    }
-    parts.join("/")
-}
-
 #[cfg(test)]
 mod tests {
-    use super::super::for_students;
+    use super::super::convert;
     use super::*;
 
     #[test]
@@ -90,10 +49,9 @@ mod tests {
             ("tests/b.rs", "mod shared;"),
             ("tests/shared.rs", ""),
         ];
-        let originals = Sources::from(originals.map(|(path, code)| (path.into(), code.into())));
-        let mut files =
-            originals.iter().map(|(path, code)| (path.clone(), for_students(code).unwrap())).collect();
-        let hidden = remove(&mut files, |path| originals[path].clone());
+        let originals = Files::from(originals.map(|(path, code)| (path.into(), code.into())));
+        let mut files = convert(&originals).unwrap();
+        let hidden = remove(&mut files, &originals);
         assert_eq!(hidden, ["tests/a/exam.rs", "tests/a/exam.scenario", "tests/a/exam/part.rs"]);
         assert_eq!(files.len(), 4);
     }

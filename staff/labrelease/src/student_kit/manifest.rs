@@ -1,9 +1,11 @@
 //! Reads and edits a `Cargo.toml`, preserving its comments.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use toml_edit::{Array, DocumentMut, Item, TableLike, Value};
+
+use super::Files;
 
 /// The path of the workspace's manifest.
 pub(super) const ROOT: &str = "Cargo.toml";
@@ -54,7 +56,7 @@ pub(super) fn dependencies<'a>(manifest: &'a DocumentMut, root: &'a DocumentMut)
 }
 
 /// Removes the workspace dependencies that no member inherits. Cargo would warn about them before every command.
-pub(super) fn prune_workspace_dependencies(files: &mut BTreeMap<String, Vec<u8>>) -> Result<(), String> {
+pub(super) fn prune_workspace_dependencies(files: &mut Files) -> Result<(), String> {
     let mut inherited = BTreeSet::new();
     for (path, content) in files.iter().filter(|(path, _)| Path::new(path).ends_with("Cargo.toml")) {
         let manifest = parse(path, content)?;

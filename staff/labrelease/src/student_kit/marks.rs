@@ -16,6 +16,9 @@ const END: &str = "release: omit end";
 ///
 /// If the markers are unbalanced. The message includes the line number.
 pub(super) fn without_omitted(text: &str) -> Result<String, String> {
+    if !may_have_mark(text) {
+        return Ok(text.into());
+    }
     let mut kept: Vec<&str> = Vec::new();
     let mut began = None;
     let mut has_ended = false;
@@ -53,6 +56,9 @@ pub(super) fn without_omitted(text: &str) -> Result<String, String> {
 ///
 /// With the first line that does not, and what to do about it.
 pub(super) fn check(text: &str, is_utf8: bool) -> Result<(), String> {
+    if !may_have_mark(text) {
+        return Ok(());
+    }
     let (mut previous, mut is_after_docs) = (None, false);
     for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !is_blank(line)) {
         let advice = match mark(line) {
@@ -81,12 +87,26 @@ pub(super) fn check(text: &str, is_utf8: bool) -> Result<(), String> {
     Ok(())
 }
 
+/// The numbers of the lines that resemble a marker.
+pub(super) fn find(text: &str) -> Vec<usize> {
+    if !may_have_mark(text) {
+        return Vec::new();
+    }
+    (1..).zip(text.lines()).filter(|(_, line)| resembles_mark(line)).map(|(number, _)| number).collect()
+}
+
+/// A quick test that rules out most files and lines.
+fn may_have_mark(text: &str) -> bool {
+    let text = text.to_ascii_lowercase();
+    ["omit", "release", "hid"].iter().any(|part| text.contains(part))
+}
+
 /// True for a marker, even if it is misspelled, reworded or shares its line. A sentence may quote one in backticks.
-pub(super) fn resembles_mark(line: &str) -> bool {
-    let line = line.to_ascii_lowercase();
-    if !["omit", "release", "hid"].iter().any(|part| line.contains(part)) {
+fn resembles_mark(line: &str) -> bool {
+    if !may_have_mark(line) {
         return false;
     }
+    let line = line.to_ascii_lowercase();
     let unquoted = String::from_iter(line.split('`').step_by(2));
     let text = if unquoted.contains(char::is_alphabetic) { &unquoted } else { &line };
     let words = Vec::from_iter(

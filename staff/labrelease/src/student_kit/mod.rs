@@ -9,6 +9,8 @@ mod leaks;
 mod lockfile;
 mod manifest;
 mod marks;
+mod modules;
+mod originals;
 mod own_tests;
 mod requested;
 mod stage_tests;
@@ -23,11 +25,10 @@ use std::path::Path;
 use toml_edit::{Array, Value};
 
 use self::manifest::ROOT;
+pub use self::originals::{COURSE_FILES, Files, for_students};
+use self::originals::{convert, read};
 pub use self::requested::{ALLOWED, Requested, checksum};
 pub use self::untracked::Untracked;
-
-/// File contents, keyed by path within the kit.
-pub type Files = BTreeMap<String, Vec<u8>>;
 
 /// The parts of a student kit other than its workspace members.
 const PARTS: [&str; 10] = [
@@ -46,17 +47,6 @@ const PARTS: [&str; 10] = [
 /// The files with which a course may pin its compiler.
 const TOOLCHAIN_FILES: [&str; 2] = ["rust-toolchain.toml", "rust-toolchain"];
 
-/// Excluded from those parts: the book's staff-only content, and the built book.
-const LEFT_OUT: &[&str] = &[
-    "handouts/book",
-    "handouts/runs.toml",
-    "handouts/src/instructors.md",
-    "handouts/src/instructors-reference.md",
-    "handouts/src/zh/instructors-reference.md",
-    "handouts/src/zh/instructors.md",
-    "handouts/zh/hints.toml",
-];
-
 /// Files that exist only in student kits.
 const OF_STUDENT_KITS: [(&str, &str); 5] = [
     (".github/workflows/grade.yml", include_str!("texts/grade.yml")),
@@ -65,10 +55,6 @@ const OF_STUDENT_KITS: [(&str, &str); 5] = [
     (".vscode/settings.json", include_str!("texts/settings.json")),
     ("README.md", include_str!("texts/README.md")),
 ];
-
-/// The folder in the staff kit with a course's own files, such as a syllabus. A release puts them at the top of the
-/// kit.
-pub const COURSE_FILES: &str = "for-students";
 
 /// The path of the catalogue in a kit.
 pub const CATALOG: &str = "tests/catalog.toml";
@@ -91,9 +77,7 @@ const START: &str = "{{start}}";
 ///
 /// If a file cannot be read, has a marker without effect, or mentions the reference.
 pub fn files(root: &Path) -> Result<Files, String> {
-    let (mut files, _) = files_and_untracked(root)?;
-    files.retain(|path, _| !Path::new(path).starts_with(COURSE_FILES));
-    Ok(files)
+    assemble(root, None).map(|(files, _)| files)
 }
 
 /// Like [`files`], but includes the folder [`COURSE_FILES`], and lists the files that Git does not track.
@@ -102,28 +86,23 @@ pub fn files(root: &Path) -> Result<Files, String> {
 ///
 /// As for [`files`].
 pub fn files_and_untracked(root: &Path) -> Result<(Files, Untracked), String> {
-    let mut files = Files::new();
+    assemble(root, root.join(COURSE_FILES).is_dir().then_some(COURSE_FILES))
+}
+
+fn assemble(root: &Path, course_files: Option<&str>) -> Result<(Files, Untracked), String> {
     let parts = parts(root)?;
-    for part in &parts {
-        read(root, part, &mut files)?;
-    }
-    if root.join(COURSE_FILES).is_dir() {
-        read(root, COURSE_FILES, &mut files)?;
-    }
+    let agents = Some(format!("{TEXTS}/{AGENTS}")).filter(|path| root.join(path).is_file());
+    let originals = read(root, parts.iter().chain(&agents).map(String::as_str).chain(course_files))?;
+    let mut files = convert(&originals)?;
     let mut untracked = untracked::remove(root, &mut files);
-    untracked.hidden =
-        hidden_modules::remove(&mut files, |path| fs::read(root.join(path)).unwrap_or_default());
+    untracked.hidden = hidden_modules::remove(&mut files, &originals);
     let catalog = ascii_text(files.get(CATALOG).ok_or(format!("{CATALOG} is missing"))?);
     for package in
         parts.iter().filter(|part| !PARTS.iter().chain(&TOOLCHAIN_FILES).any(|other| other == part))
     {
         own_tests::remove(&mut files, package, &catalog)?;
     }
-    let agents = format!("{TEXTS}/{AGENTS}");
-    if root.join(&agents).is_file() {
-        read(root, &agents, &mut files)?;
-    }
-    check_text(root, &files)?;
+    check_text(root, &files, &originals)?;
     // The course's files may include a crate, which is no part of the workspace.
     let (own, mut files): (Files, Files) =
         files.into_iter().partition(|(path, _)| Path::new(path).starts_with(COURSE_FILES));
@@ -147,8 +126,7 @@ pub fn files_and_untracked(root: &Path) -> Result<(Files, Untracked), String> {
 ///
 /// If it cannot be read.
 pub fn model_solution(root: &Path) -> Result<Files, String> {
-    let mut files = Files::new();
-    read(root, ANSWERS, &mut files)?;
+    let files = convert(&read(root, [ANSWERS])?)?;
     let sources = files.into_iter().filter(|(path, _)| path.ends_with(".rs"));
     Ok(sources.map(|(path, content)| (path[ANSWERS.len() + 1..].to_owned(), content)).collect())
 }
@@ -168,10 +146,10 @@ fn student_path(path: String) -> String {
 ///
 /// If a reference file cannot be read.
 pub fn with_reference(mut files: Files, root: &Path, from: &str, to: &str) -> Result<Files, String> {
-    let mut reference = Files::new();
-    read(root, from, &mut reference)?;
+    let originals = read(root, [from])?;
+    let mut reference = convert(&originals)?;
     untracked::remove(root, &mut reference);
-    reference.keys().try_for_each(|path| check_markers(root, path))?;
+    reference.keys().try_for_each(|path| check_markers(path, &originals[path]))?;
     // A module cannot be both `raft.rs` and `raft/mod.rs`.
     files.remove(&format!("{to}.rs"));
     files.extend(reference.into_iter().map(|(path, content)| (path.replacen(from, to, 1), content)));
@@ -231,8 +209,7 @@ fn with_required_stages(catalog: &str, stages: &[&str]) -> String {
 ///
 /// If the workspace manifest cannot be read.
 pub fn parts(root: &Path) -> Result<Vec<String>, String> {
-    let mut files = Files::new();
-    read(root, ROOT, &mut files)?;
+    let files = convert(&read(root, [ROOT])?)?;
     let mut parts = members(root, manifest::members(&mut manifest::parse(ROOT, &files[ROOT])?)?)?;
     parts.extend(PARTS.map(str::to_owned));
     parts.extend(TOOLCHAIN_FILES.into_iter().filter(|file| root.join(file).is_file()).map(str::to_owned));
@@ -271,18 +248,6 @@ fn name_members(root: &Path, files: &mut Files) -> Result<(), String> {
     Ok(())
 }
 
-/// Converts a file to its student version. Only text files can contain markers.
-///
-/// # Errors
-///
-/// If the markers are unbalanced. The message includes the line number.
-pub fn for_students(content: &[u8]) -> Result<Vec<u8>, String> {
-    match std::str::from_utf8(content) {
-        Ok(text) => marks::without_omitted(text).map(String::into_bytes),
-        Err(_) => Ok(content.to_owned()),
-    }
-}
-
 /// Removes the tests from a Rust file or a manifest, as [`files`] does after [`for_students`].
 #[doc(hidden)]
 pub fn without_tests(path: &Path, content: &[u8]) -> Vec<u8> {
@@ -292,36 +257,11 @@ pub fn without_tests(path: &Path, content: &[u8]) -> Vec<u8> {
     }
 }
 
-/// Reads the file at `path` under `root` (or every file in it, if it is a folder) and converts it for students.
-fn read(root: &Path, path: &str, files: &mut Files) -> Result<(), String> {
-    if LEFT_OUT.contains(&path) {
-        return Ok(());
-    }
-    let place = root.join(path);
-    let io_error = |error| format!("cannot read {}: {error}", place.display());
-    if !place.is_dir() {
-        let content = fs::read(&place).map_err(io_error)?;
-        files.insert(path.into(), for_students(&content).map_err(|why| format!("{path}, {why}"))?);
-        return Ok(());
-    }
-    for entry in fs::read_dir(&place).map_err(io_error)? {
-        let name = entry.map_err(io_error)?.file_name().to_string_lossy().into_owned();
-        // Leftovers from an editor, a build or a failed test are not part of any kit.
-        let is_leftover = name.ends_with(".snap.new")
-            || name.starts_with("._")
-            || ["target", ".git", ".DS_Store"].contains(&&*name);
-        if !is_leftover && (!name.starts_with('.') || Path::new(path).starts_with(COURSE_FILES)) {
-            read(root, &format!("{path}/{name}"), files)?;
-        }
-    }
-    Ok(())
-}
-
 /// Checks that all markers take effect, and that nothing selects the reference.
-fn check_text(root: &Path, files: &Files) -> Result<(), String> {
+fn check_text(root: &Path, files: &Files, originals: &Files) -> Result<(), String> {
     let requested = Requested::by_course(root)?;
     for (path, content) in files.iter().filter(|(path, _)| !requested.covers(path)) {
-        if let Err(why) = check_markers(root, path).and_then(|()| leaks::check(path, content))
+        if let Err(why) = check_markers(path, &originals[path]).and_then(|()| leaks::check(path, content))
             && !requested.has_reviewed(path, checksum(content))
         {
             let entry = Requested::entry(path, checksum(content), "whole file");
@@ -334,10 +274,9 @@ fn check_text(root: &Path, files: &Files) -> Result<(), String> {
 }
 
 /// Checks the markers in the original of a file, whose line numbers the staff sees.
-fn check_markers(root: &Path, path: &str) -> Result<(), String> {
-    let content = fs::read(root.join(path)).map_err(|error| format!("cannot read {path}: {error}"))?;
-    let is_utf8 = std::str::from_utf8(&content).is_ok() && !content.contains(&0);
-    marks::check(&ascii_text(&content), is_utf8).map_err(|why| format!("{path}, {why}"))
+fn check_markers(path: &str, content: &[u8]) -> Result<(), String> {
+    let is_utf8 = std::str::from_utf8(content).is_ok() && !content.contains(&0);
+    marks::check(&ascii_text(content), is_utf8).map_err(|why| format!("{path}, {why}"))
 }
 
 /// The number of the first line that has a marker, or something like one. No file of a student kit may have one.
@@ -347,11 +286,7 @@ pub fn find_marker(content: &[u8]) -> Option<usize> {
 
 /// Like [`find_marker`], but for all such lines.
 pub fn find_markers(content: &[u8]) -> Vec<usize> {
-    (1..)
-        .zip(ascii_text(content).lines())
-        .filter(|(_, line)| marks::resembles_mark(line))
-        .map(|(number, _)| number)
-        .collect()
+    marks::find(&ascii_text(content))
 }
 
 /// Decodes the ASCII characters of a file in any common encoding, including UTF-16. Others may be garbled.

@@ -1,15 +1,10 @@
 //! Removes the kit's own tests, fixtures and benchmarks from a student kit. They are found by cargo's conventions.
 
-use std::collections::BTreeMap;
-
-use super::{manifest, test_items};
+use super::modules::submodule_folder;
+use super::{Files, manifest, test_items};
 
 /// Removes the tests of the package in the folder `package`, except for graded tests and those in students' files.
-pub(super) fn remove(
-    files: &mut BTreeMap<String, Vec<u8>>,
-    package: &str,
-    catalog: &str,
-) -> Result<(), String> {
+pub(super) fn remove(files: &mut Files, package: &str, catalog: &str) -> Result<(), String> {
     let source = format!("{package}/src/");
     // A package without sources, such as `labtest`, exists to test the students' code.
     if !files.keys().any(|path| path.starts_with(&source)) {
@@ -46,18 +41,13 @@ fn is_students(path: &str, catalog: &str) -> bool {
     path.match_indices(['/', '.']).any(|(end, _)| names(catalog, &format!("{}.rs", &path[..end])))
 }
 
-/// The folder in which Rust looks for the modules that `file` declares.
-pub(super) fn submodule_folder(file: &str) -> &str {
-    ["/mod.rs", "/lib.rs", "/main.rs", ".rs"].iter().find_map(|end| file.strip_suffix(end)).unwrap_or(file)
-}
-
 /// True for `module.rs`, and for everything in the folder `module`.
-pub(super) fn is_in_module(path: &str, module: &str) -> bool {
+fn is_in_module(path: &str, module: &str) -> bool {
     path.strip_prefix(module).is_some_and(|rest| rest == ".rs" || rest.starts_with('/'))
 }
 
 /// The examples that include a file from the package's `tests`, without their extension.
-fn examples_that_need_tests(files: &BTreeMap<String, Vec<u8>>, package: &str) -> Vec<String> {
+fn examples_that_need_tests(files: &Files, package: &str) -> Vec<String> {
     let folder = format!("{package}/examples/");
     let examples = files.iter().filter(|(path, _)| path.starts_with(&folder));
     examples

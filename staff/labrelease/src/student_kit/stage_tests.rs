@@ -3,10 +3,10 @@
 //! There, `tests/labtest` runs the stages that the catalogue requires. If cargo ran them too, it would ignore the
 //! catalogue and stop at the first failure. `cargo test --test raft_2a` still runs the program that it names.
 
-use std::collections::BTreeMap;
+use super::Files;
 
 /// Appends a `[[test]]` table with `test = false` to the root manifest for each test program in `tests`.
-pub(super) fn exclude(files: &mut BTreeMap<String, Vec<u8>>) {
+pub(super) fn exclude(files: &mut Files) {
     let names = files.keys().filter_map(|path| program_at(path));
     let tables: String = names.map(|name| format!("\n[[test]]\nname = \"{name}\"\ntest = false\n")).collect();
     let comment = "\n# Plain `cargo test` grades these through `tests/labtest`. `cargo test --test raft_2a` runs one directly.";

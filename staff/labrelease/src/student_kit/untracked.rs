@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::Files;
+use super::modules::used_by;
 use super::version::git;
 
 /// The extensions that editors, merge tools and people give to backups.
@@ -63,14 +64,12 @@ fn is_stray(path: &str, files: &Files) -> bool {
         return false;
     }
     let module = path.trim_end_matches("/mod.rs").trim_end_matches(".rs");
-    let (folder, name) = module.rsplit_once('/').unwrap_or_default();
-    // The quoted forms are those of `#[path]` and `include!`.
-    let uses = [format!("mod {name};"), format!("\"{name}.rs\""), format!("/{name}.rs\"")];
-    let is_use =
-        |line: &str| !line.trim_start().starts_with("//") && uses.iter().any(|text| line.contains(text));
+    let (folder, _) = module.rsplit_once('/').unwrap_or_default();
     let declares = |parent: &String| {
         parent != path
-            && files.get(parent).is_some_and(|code| String::from_utf8_lossy(code).lines().any(is_use))
+            && files
+                .get(parent)
+                .is_some_and(|code| used_by(parent, code, files).iter().any(|used| *used == path))
     };
     let parents = [".rs", "/mod.rs", "/lib.rs", "/main.rs"].map(|end| format!("{folder}{end}"));
     !parents.iter().any(|parent| declares(parent) && !is_stray(parent, files))
@@ -85,7 +84,7 @@ mod tests {
         let files = [
             ("labx/Cargo.toml", ""),
             ("labx/macros/Cargo.toml", ""),
-            ("labx/macros/src/lib.rs", "mod used;"),
+            ("labx/macros/src/lib.rs", "mod first; mod used;\nmod unused {} // mod unused;"),
             ("labx/macros/src/unused.rs", ""),
             ("labx/macros/src/used.rs", ""),
             ("labx/old/src/lib.rs", ""),
