@@ -136,13 +136,8 @@ fn run(arguments: &Arguments) -> Result<u8, Error> {
     }
     let format = if arguments.format == "json" { Format::Libtest } else { Format::text() };
     let catalog = students::catalog()?;
-    let own = || {
-        unit_test_command(
-            &Kit::find().ok()?.files_of(&students::modules().collect()).ok()?,
-            &arguments.filters,
-        )
-    };
-    let advice = own().map(|command| format!("your own unit tests run with: {command}"));
+    let nextest_run = env::var("NEXTEST_RUN_ID").ok();
+    let advice = nextest_run.is_none().then(|| unit_test_advice(&arguments.filters)).flatten();
     let tests = arguments.select(catalog).map_err(|unknown| advice.clone().map_or(unknown, Error::Usage))?;
     advice.iter().for_each(|advice| terminal::say(format_args!("note: {advice}")));
     if arguments.list {
@@ -158,11 +153,19 @@ fn run(arguments: &Arguments) -> Result<u8, Error> {
     let seeds = |test: &Test| chosen.unwrap_or(SeedRange { first: 1, last: test.seeds });
     super::watch_for_interrupts()?;
     let kit = Kit::find()?;
-    match (&tests[..], env::var("NEXTEST_RUN_ID")) {
+    match (&tests[..], nextest_run) {
         ([], _) => Err(Error::Usage("no test is selected, so nothing was graded".into())),
-        ([test], Ok(run_id)) => run_for_nextest(catalog, &kit, test, seeds(test), &run_id),
+        ([test], Some(run_id)) => run_for_nextest(catalog, &kit, test, seeds(test), &run_id),
         _ => grade_and_save(catalog, &kit, &tests, seeds, Code::STUDENT, format, max_parallel),
     }
+}
+
+fn unit_test_advice(filters: &[String]) -> Option<String> {
+    if filters.is_empty() {
+        return None;
+    }
+    let files = Kit::find().ok()?.files_of(&students::modules().collect()).ok()?;
+    Some(format!("your own unit tests run with: {}", unit_test_command(&files, filters)?))
 }
 
 /// The command for the student's own unit tests that one of `filters` matches. Cargo runs them only for a named
