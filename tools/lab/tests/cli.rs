@@ -153,6 +153,18 @@ fn a_file_that_does_not_parse_is_submitted_with_a_warning() {
 }
 
 #[test]
+fn submit_names_a_write_up_that_it_omits_and_gives_untested_work_no_score() {
+    let kit = copy_of_the_kit();
+    fs::write(kit.path().join("labraft/src/DESIGN.MD"), "My design.").expect("it can be written");
+    let output = lab_in(kit.path(), &["submit"]).env("CARGO_TARGET_DIR", kit.path().join("target")).output();
+    let output = output.expect("the command can be run");
+    let [text, warnings] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    assert_eq!(code(&output), 0, "{output:?}");
+    assert!(warnings.contains("DESIGN.MD is not in the archive"), "{warnings}");
+    assert!(text.contains("No test has run") && !text.contains("Total"), "{text}");
+}
+
+#[test]
 fn a_later_lab_never_prevents_the_archive_and_an_overwritten_file_can_be_recovered() {
     let kit = copy_of_the_kit();
     let (client, archive) = (kit.path().join("labkv/src/client.rs"), kit.path().join("submission.tar.gz"));

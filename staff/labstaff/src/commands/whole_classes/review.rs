@@ -80,6 +80,19 @@ fn a_clone_with_other_branches_is_listed_only_if_work_is_not_started() {
 }
 
 #[test]
+fn a_reftable_is_not_taken_for_another_branch() {
+    let course = Course::new();
+    course.hand_in(&[
+        ("ann/labraft/src/raft.rs", &kit_file("labraft/src/raft.rs")),
+        ("ann/.git/HEAD", b"ref: refs/heads/.invalid\n"),
+        ("ann/.git/reftable/tables.list", b"1.ref\n"),
+    ]);
+    course.grade("2a").unwrap();
+    let summary = Vec::from_iter(course.export("csv", "").unwrap().1.split_whitespace()).join(" ");
+    assert!(summary.contains("could not be checked") && !summary.contains("other branches"), "{summary}");
+}
+
+#[test]
 fn a_copied_answer_of_the_graded_lab_is_recorded_for_the_staff_only() {
     let answer = "staff/variants/sleeping_ticker/raft.rs";
     let original = String::from_utf8(kit_file(answer)).unwrap();
