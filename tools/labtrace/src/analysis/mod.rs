@@ -96,7 +96,7 @@ fn longest_wait(
 /// Runs every analysis that applies to a failure.
 pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     let Question { group, moment, timeline, .. } = question;
-    let (mut ranked, mut chain) = ranked_events(trace, group, moment);
+    let (mut ranked, chain) = ranked_events(trace, group, moment);
     let stuck = replication::stuck_follower(trace, question);
     // The round stands for all of its repetitions.
     ranked.retain(|event| !stuck.as_ref().is_some_and(|stuck| stuck.includes(trace, event.index)));
@@ -113,9 +113,10 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         service.as_mut().map_or((None, None), |service| (service.life.take(), service.copy.take()));
     // A request's life says all that matters about a wrong result.
     let has_tables = life.is_none() || question.symptom == Symptom::Timeout;
+    let reported_causes = if life.is_none() { &chain[..] } else { &[] };
     let event_section = match (life, timeline) {
         (Some(life), _) => {
-            (events, chain) = (events::described(&life.rows), Vec::new());
+            events = events::described(&life.rows);
             life
         }
         (None, Some(Timeline { title, lines, .. })) => {
@@ -130,7 +131,7 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         }
     };
     let stalls =
-        stalls::stalls(trace, group, moment.at, HARNESS, &[indices(&events), chain.clone()].concat());
+        stalls::stalls(trace, group, moment.at, HARNESS, &[&indices(&events), reported_causes].concat());
     let cluster =
         Group { letter: PLAIN, first: 1, servers: if question.is_scripted { 1 } else { trace.servers } };
     // Raft's state has no bearing on a service's wrong result.
