@@ -48,7 +48,8 @@ test("on a phone, the text in every picture is at least 9 pixels high", async ()
   for (const file of chapters) {
     await tab.goto(pathToFileURL(file).href);
     await tab.locator("details").evaluateAll((all) => all.forEach((one) => one.setAttribute("open", "")));
-    const images = await tab.evaluate(() => [...document.images].map((image) => ({ src: image.src, width: Math.round(image.getBoundingClientRect().width) })));
+    // From 0.5.4 on, mdBook adds a hidden copy of each picture, for zooming.
+    const images = await tab.locator(":not(.img-wrapper) > img").evaluateAll((all) => all.map((image) => ({ src: image.src, width: Math.round(image.getBoundingClientRect().width) })));
     for (const { src, width } of images) {
       const [, units, font] = readFileSync(new URL(src), "utf8").match(/viewBox="\S+ \S+ (\S+) [^>]*font-size="(\d+)"/) ?? [];
       assert.ok((Number(font) * width) / Number(units) >= 9, `${file}: ${src} is ${width} pixels wide`);
