@@ -45,6 +45,8 @@ jobs:
         arguments: ${{ fromJSON(needs.plan.outputs.weekly || '[""]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ matrix.arguments && 240 || 90 }}
+    env:
+      TOOLS_KEY: ci-tools-${{ matrix.arguments && 'weekly' || 'push' }}-${{ strategy.job-index }}-
     # The steps install Debian packages as root, and bubblewrap needs user namespaces.
     container:
       image: rust:1.95-trixie
@@ -57,6 +59,12 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      # Each job installs other tools. Their versions are in the scripts; after a change, the unchanged ones are reused.
+      - uses: actions/cache@v6
+        with:
+          path: ~/.cache/raftlab/ci-tools
+          key: ${{ env.TOOLS_KEY }}${{ hashFiles('.ci/run', 'staff/ci/**') }}
+          restore-keys: ${{ env.TOOLS_KEY }}
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: rustup component add clippy rustfmt
       - run: .ci/run ${{ matrix.arguments }}

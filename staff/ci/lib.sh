@@ -6,7 +6,8 @@ shopt -s inherit_errexit
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd -P)
 cd "$root"
 target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
-tools=$target/tools
+# Installed tools, each in a folder of its own. All checkouts share them, because one takes minutes to compile.
+tools=${XDG_CACHE_HOME:-$HOME/.cache}/raftlab/ci-tools
 work=$(mktemp -d)
 lab=
 # The last release, which this checkout must stay compatible with.

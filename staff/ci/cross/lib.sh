@@ -21,7 +21,7 @@ use_rust() {
 
 # Prints the flags with which rustc links for macOS without Apple's SDK: its libraries are empty stubs.
 macos_link_flags() {
-    local stubs=$tools/macos-stubs library
+    local stubs=$target/cross/macos-stubs library
     mkdir -p "$stubs"
     for library in System c m iconv; do
         printf '%s\n' '--- !tapi-tbd' 'tbd-version: 4' 'targets: [ arm64-macos, x86_64-macos ]' \
