@@ -116,6 +116,23 @@ fn an_update_keeps_the_choice() {
     assert!(contents(with_answers) == *WITH_ANSWERS);
 }
 
+/// The archive is from commit 8caa800c.
+#[test]
+fn a_released_archive_still_has_every_answer() {
+    let released = kit(&DEFAULT);
+    let packed = fs::File::open(workspace().join("staff/released/kit-answers.tar.gz")).expect("it exists");
+    let mut archive = fs::File::create(released.path().join(ARCHIVE)).expect("it can be created");
+    std::io::copy(&mut flate2::read::GzDecoder::new(packed), &mut archive).expect("it can be unpacked");
+    let catalog = Catalog::load().expect("it is valid");
+    let required = catalog.select(&[]).expect("no name is wrong");
+    for (stage, task) in
+        BTreeSet::from_iter(required.iter().filter_map(|test| Some((test.stage(), test.task?))))
+    {
+        expect(released.path(), &["answer", stage, &task.to_string()], 0, "fn ");
+    }
+    expect(released.path(), &["answer", "2e"], 2, "The stages with answers are 2a, 2b, 2c, 2d, 3a, 3b.");
+}
+
 #[test]
 fn a_courses_kit_never_has_answers() {
     let folder = kit(&WITH_ANSWERS);

@@ -5,8 +5,10 @@ use std::fs;
 use std::path::{MAIN_SEPARATOR, Path};
 
 use insta::assert_snapshot;
+use lab::run::traces::PackedTrace;
 use labgrading::Catalog;
 use laboutput::{Folder, Kind};
+use labtrace::report::SectionKind;
 use serde_json::Value;
 
 use crate::support::{code, copy_folder, hand_in, lab, listing, path, read, workspace};
@@ -64,6 +66,15 @@ fn a_trace_file_with_values_shows_them() {
     for part in ["request_vote(args = RequestVote(term 10, for S2", "vote_granted = true"] {
         assert!(text.contains(part), "{text}");
     }
+}
+
+/// The file is from commit 8caa800c.
+#[test]
+fn a_trace_file_keeps_the_comparison_of_copies() {
+    let (_, file) = PackedTrace::read(&workspace().join("staff/released/copies.trace")).expect("it is read");
+    let report = file.report.expect("it has a report");
+    let copies = report.section(SectionKind::Copy).expect("it compares two copies");
+    assert!(format!("{:?}", copies.rows).contains("sessions"), "{copies:?}");
 }
 
 /// The files are from commit 97f93202.

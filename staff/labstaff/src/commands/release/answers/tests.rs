@@ -241,6 +241,15 @@ fn an_entry_covers_only_what_was_reviewed() {
     }
 }
 
+/// The files are from commit 8caa800c.
+#[test]
+fn a_released_entry_still_covers_its_code() {
+    let (path, chapter) = ("handouts/src/debugging.md", text("staff/released/reviewed/debugging.md"));
+    let requested = Requested::parse(&text("staff/released/reviewed/release-allow.txt"));
+    assert_ne!(refusal(path, &chapter), "");
+    assert_eq!(refusal_with(path, &chapter, &requested), "");
+}
+
 #[test]
 fn a_blanket_exception_names_all_that_it_releases() {
     let files = Files::from([
