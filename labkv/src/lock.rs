@@ -22,7 +22,7 @@ pub struct Lock {
     lease: Duration,
     /// All servers of the store. A `Client` runs one operation at a time, so each thread needs its own.
     servers: Vec<Peer>,
-    /// All mutable state.
+    /// All mutable state. Reports show its changes, because the mutex is watched.
     state: Mutex<State>,
 }
 
@@ -62,7 +62,7 @@ impl Record {
 #[labrpc::traced]
 impl KvLock for Lock {
     fn make(servers: Vec<Peer>, name: &str, lease: Duration) -> Arc<Lock> {
-        Arc::new(Lock { name: name.into(), lease, servers, state: Mutex::default() })
+        Arc::new(Lock { name: name.into(), lease, servers, state: Mutex::watched(State::default()) })
     }
 
     fn acquire(self: &Arc<Lock>) -> Token {

@@ -16,7 +16,7 @@ use labrpc::time::Instant;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    ApplyMsg, Bytes, ClientId, Command, EntryId, GetArgs, GetReply, Index, KvService, NotLeader, Persister,
+    ApplyMsg, ClientId, Command, EntryId, GetArgs, GetReply, Index, KvService, NotLeader, Persister,
     PutAppendArgs, PutAppendReply, Raft, RaftServer, Term, Write, WrongLeader,
 };
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use labrpc::channel::{self, Receiver, Sender};
 use labrpc::codec::{decode, encode};
-use labrpc::sync::{Arc, Condvar, Mutex};
+use labrpc::sync::{Arc, Mutex};
 use labrpc::{rng, thread};
 use serde::Serialize;
 use serde::de::DeserializeOwned;

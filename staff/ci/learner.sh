@@ -24,11 +24,12 @@ paste_answer() {
         FNR == 1 { is_answer = NR == 1 }
         item == "" && /^(\/\/ |\/\/!|$)/ { if (!is_answer) print; next }
         { item = item $0 "\n" }
-        /^impl / { header[block = $0] = item; if (!is_answer) printf "%s", item; item = ""; next }
+        /^impl[ <]/ { header[block = $0] = item; if (!is_answer) printf "%s", item; item = ""; next }
         block != "" && /^}/ { if (!is_answer) { add(block); print }; block = item = ""; next }
-        name == "" && match($0, /^ *(pub )?(fn|struct|enum|const) [A-Za-z_]+|^use .*/) { name = substr($0, 1, RLENGTH) }
-        block == "" ? /^}|^[a-z].*;$/ : /^    }/ {
-            key = block SUBSEP name
+        name == "" && match($0, /^ *(pub )?(fn|struct|enum|const|type) [A-Za-z_]+|^use .*/) { name = substr($0, 1, RLENGTH) }
+        block == "" ? /^}|^[a-z].*(;|{})$/ : /^    }|^    type .*;$/ {
+            # The first line of a long import does not tell it from others.
+            key = block SUBSEP (name ~ /^use / ? item : name)
             if (is_answer) { answer[keys[++count] = key] = item; blocks[count] = block }
             else { printf "%s", (key in answer) ? answer[key] : item; delete answer[key] }
             item = name = ""
@@ -40,9 +41,24 @@ paste_answer() {
     ' "$2" "$1"
 }
 
-# draft_task STAGE TASK: sets $file to the task's file, and writes that file with the answer in it to $work/pasted.
+# draft_task STAGE TASK: writes each file that the task changes, with the answer in it, to the same path under
+# $work/pasted. Sets $files to those paths.
 draft_task() {
-    "$lab" answer "$1" "$2" | sed -E '/^ *\/\/ (NEW|REMOVED): /d; s| // NEW$||; /^\/\/$/d' >"$work/answer"
-    file=$(sed -n '1s/.* in \(.*\)\.$/\1/p' "$work/answer")
-    paste_answer "$file" "$work/answer" >"$work/pasted"
+    local file
+    "$lab" answer "$1" "$2" | sed -E '/^ *\/\/ (NEW|REMOVED): /d; s| // NEW$||; /^\/\/$/d' >"$work/answers"
+    mapfile -t files < <(sed -n 's|^// The answer to .* in \(.*\)\.$|\1|p' "$work/answers")
+    for file in "${files[@]}"; do
+        awk -v end="$file." '/^\/\/ The answer to / { is_wanted = $NF == end } is_wanted' "$work/answers" >"$work/answer"
+        mkdir -p "$work/pasted/${file%/*}"
+        paste_answer "$file" "$work/answer" >"$work/pasted/$file"
+    done
+}
+
+# write_tasks STAGE TASK...: pastes these answers.
+write_tasks() {
+    local task file
+    for task in "${@:2}"; do
+        draft_task "$1" "$task"
+        for file in "${files[@]}"; do cp "$work/pasted/$file" "$file"; done
+    done
 }

@@ -19,7 +19,7 @@ pub use self::student_kit::Files;
 /// The line that says that a kit has answers; empty if it has none.
 pub fn note_on_answers(files: &Files) -> &'static str {
     match files.contains_key(lab::kit::answers::ARCHIVE) {
-        true => "The kit includes the answers to 2A to 3B for self-study: `cargo lab answer`.\n",
+        true => "The kit includes the answers to all stages, for self-study: `cargo lab answer`.\n",
         false => "",
     }
 }

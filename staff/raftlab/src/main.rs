@@ -30,7 +30,7 @@ enum Command {
         /// Replace the kit there even if it is newer or belongs to a course.
         #[arg(long)]
         force: bool,
-        /// Include the answers to stages 2A to 3B, for self-study. An update keeps them.
+        /// Include the answers to all stages, for self-study. An update keeps them.
         #[arg(long)]
         with_answers: bool,
     },

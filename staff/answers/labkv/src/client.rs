@@ -1,4 +1,4 @@
-//! The model solution of the client in stage 3A. `cargo lab answer` shows it task by task.
+//! The model solution of the client in lab 3. `cargo lab answer` shows it task by task.
 //!
 //! The `//@` lines say which task writes what; `tools/lab/src/kit/answers/model.rs` defines them.
 
@@ -9,6 +9,8 @@ use labrpc::Request;
 use labrpc::sync::Mutex;
 use labrpc::{rng, thread};
 
+//@ 3d.2 adds
+use crate::SwapArgs;
 use crate::{ClientId, GetArgs, KvClient, Peer, PutAppendArgs, Write, WrongLeader};
 
 //@ 3a.1 adds
@@ -56,6 +58,13 @@ impl KvClient for Client {
     //@ 3a.1 adds
     fn append(&self, key: &str, value: &str) {
         self.write(key, Write::Append(value.into()));
+    }
+
+    //@ 3d.2 adds
+    fn swap(&self, key: &str, expected: &str, new: &str) -> String {
+        let (key, expected, new) = (key.into(), expected.into(), new.into());
+        // A mismatch is a result, not a failure: only the caller can compute another value.
+        self.call_leader(&SwapArgs { key, expected, new, client: self.id, number: self.next_number() })
     }
 }
 

@@ -1,4 +1,4 @@
-//! The model solution of the server in stages 3A and 3B. `cargo lab answer` shows it task by task.
+//! The model solution of the server in lab 3. `cargo lab answer` shows it task by task.
 //!
 //! The `//@` lines say which task writes what; `tools/lab/src/kit/answers/model.rs` defines them.
 
@@ -13,9 +13,11 @@ use labrpc::time::Instant;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    ApplyMsg, Bytes, ClientId, Command, EntryId, GetArgs, GetReply, Index, KvService, NotLeader, Persister,
+    ApplyMsg, ClientId, Command, EntryId, GetArgs, GetReply, Index, KvService, NotLeader, Persister,
     PutAppendArgs, PutAppendReply, Raft, RaftServer, Term, Write, WrongLeader,
 };
+//@ 3d.1 adds
+use crate::{SwapArgs, SwapReply};
 
 //@ 3a.4 adds
 /// How long a handler waits for its entry before it sends the client to another server.
@@ -50,6 +52,9 @@ struct State {
     //@ 3a.4 adds
     /// The sequence number of each client's last applied operation. A client runs one at a time.
     sessions: BTreeMap<ClientId, u64>,
+    //@ 3d.1 adds
+    /// The sequence number of each client's last swap, and its reply: the value that it found.
+    swap_replies: BTreeMap<ClientId, (u64, String)>,
 }
 
 /// An operation, which is encoded as a command in the log.
@@ -60,6 +65,9 @@ struct Operation {
     key: String,
     /// `None` for a get.
     write: Option<Write>,
+    //@ 3d.1 adds
+    /// For a swap: the write takes effect only if the key has this value.
+    expected: Option<String>,
 }
 
 #[labrpc::traced]
@@ -85,8 +93,14 @@ impl KvService for KvServer {
     //@ 3a.2 adds
     fn get(&self, args: GetArgs) -> GetReply {
         let GetArgs { key, client, number } = args;
-        // A leader's store may be stale, so a get goes through the log too.
-        let operation = Operation { client, number, key, write: None };
+        //@ 3c.1 adds
+        if let Some(value) = self.read_locally(&key) {
+            return Ok(value);
+        }
+        //@ 3c.1 replaces: // A leader's store may be stale, so a get goes through the log too.
+        // Fall back to the log. On a new leader, this also commits the first entry of its term.
+        //@ 3d.1 replaces: let operation = Operation { client, number, key, write: None };
+        let operation = Operation { client, number, key, write: None, expected: None };
         self.submit(&operation)?;
         //@ 3a.3 removes: todo!("3A: reply with the value")
         //@ 3a.3 adds
@@ -97,12 +111,46 @@ impl KvService for KvServer {
     //@ 3a.2 adds
     fn put_append(&self, args: PutAppendArgs) -> PutAppendReply {
         let PutAppendArgs { key, write, client, number } = args;
-        self.submit(&Operation { client, number, key, write: Some(write) })
+        //@ 3d.1 replaces: self.submit(&Operation { client, number, key, write: Some(write) })
+        self.submit(&Operation { client, number, key, write: Some(write), expected: None })
+    }
+
+    //@ 3d.1 adds
+    fn swap(&self, args: SwapArgs) -> SwapReply {
+        let SwapArgs { key, expected, new, client, number } = args;
+        // The comparison happens when the entry is applied. Until then, the value may change.
+        let write = Some(Write::Put(new));
+        self.submit(&Operation { client, number, key, write, expected: Some(expected) })?;
+        match self.state.lock().swap_replies.get(&client) {
+            Some((last, found)) if *last == number => Ok(found.clone()),
+            // The client has gone on to another swap, so it is not waiting for this reply.
+            _ => Err(WrongLeader),
+        }
     }
 }
 
 #[labrpc::traced]
 impl KvServer {
+    //@ 3c.1 adds
+    /// Reads a value without a log entry. `None` if the get has to go through the log.
+    fn read_locally(&self, key: &str) -> Option<String> {
+        // This takes a round trip, so the lock is not held: concurrent gets can share it.
+        //@ 3c.2 replaces: self.raft.read_index().ok()?;
+        let index = self.raft.read_index().ok()?;
+        //@ 3c.2 adds
+        let deadline = Instant::now() + WAIT_LIMIT;
+        //@ 3c.2 replaces: let state = self.state.lock();
+        let mut state = self.state.lock();
+        //@ 3c.2 adds
+        // The entries up to `index` are committed, but this service may not have applied them.
+        while state.last_applied < index {
+            if self.progress.wait_until(&mut state, deadline).timed_out() {
+                return None;
+            }
+        }
+        Some(state.data.get(key).cloned().unwrap_or_default())
+    }
+
     //@ 3a.2 adds
     /// Submits an operation to Raft. `Ok` means that it has been applied.
     fn submit(&self, operation: &Operation) -> Result<(), WrongLeader> {
@@ -142,6 +190,11 @@ impl KvServer {
     fn apply_all(self: Arc<Self>, applied: Receiver<ApplyMsg>) {
         for message in applied.iter() {
             match message {
+                //@ 2f.8 adds
+                // A configuration is meant for Raft. The service only counts its index.
+                ApplyMsg::Command { index, command } if command.configuration().is_some() => {
+                    self.state.lock().last_applied = index;
+                }
                 ApplyMsg::Command { index, command } => {
                     let operation = decode(&command.0).expect("a handler encoded this command");
                     self.state.lock().apply(index, operation);
@@ -192,6 +245,16 @@ impl State {
         }
         //@ 3a.4 adds
         self.sessions.insert(operation.client, operation.number);
+        //@ 3d.1 adds
+        if let Some(expected) = operation.expected {
+            let found = self.data.get(&operation.key).cloned().unwrap_or_default();
+            let is_match = found == expected;
+            // A duplicate gets this reply again, even if the swap has failed.
+            self.swap_replies.insert(operation.client, (operation.number, found));
+            if !is_match {
+                return;
+            }
+        }
         match operation.write {
             Some(Write::Put(value)) => *self.data.entry(operation.key).or_default() = value,
             Some(Write::Append(value)) => self.data.entry(operation.key).or_default().push_str(&value),

@@ -1,4 +1,4 @@
-//! The model solution of stages 2A to 2D. `cargo lab answer` shows it task by task.
+//! The model solution of lab 2. `cargo lab answer` shows it task by task.
 //!
 //! The `//@` lines say which task writes what; `tools/lab/src/kit/answers/model.rs` defines them.
 
@@ -9,8 +9,14 @@ use labrpc::sync::{Arc, Condvar, Mutex};
 use labrpc::time::Instant;
 use labrpc::{rng, thread};
 
+//@ 2f.3 adds
+use crate::ChangeError;
+//@ 2f.1 adds
+use crate::Configuration;
 //@ 2b.6 adds
 use crate::ConflictHint;
+//@ 2e.1 adds
+use crate::NoReadIndex;
 use crate::{
     AppendEntriesArgs, AppendEntriesReply, ApplyMsg, Bytes, Command, Entry, EntryId, Index,
     InstallSnapshotArgs, InstallSnapshotReply, NotLeader, Peer, PersistentState, Persister, RaftHandlers,
@@ -21,10 +27,23 @@ use crate::{
 /// A third of the shortest election timeout, so that a lost heartbeat causes no election.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
+//@ 2e.3 adds
+/// How long a read waits for a majority before the service falls back to the log.
+const READ_TIMEOUT: Duration = Duration::from_millis(300);
+
+//@ 2f.5 adds
+/// A learner has caught up once it lacks at most this many committed entries.
+const LAG_MAX: usize = 100;
+
+//@ 2f.6 adds
+/// The shortest election timeout. Leader stickiness lasts this long.
+const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(300);
+
 //@ 2a.2 adds
 /// A new deadline for the election timer. It is random, so that split votes are rare (5.2).
 fn election_deadline() -> Instant {
-    Instant::now() + rng::duration(Duration::from_millis(300)..Duration::from_millis(600))
+    //@ 2f.6 replaces: Instant::now() + rng::duration(Duration::from_millis(300)..Duration::from_millis(600))
+    Instant::now() + rng::duration(ELECTION_TIMEOUT_MIN..ELECTION_TIMEOUT_MIN * 2)
 }
 
 /// One Raft server.
@@ -42,6 +61,9 @@ pub struct Raft {
     //@ 2b.2 adds
     /// Wakes the applier thread when `commit_index` advances.
     committed: Condvar,
+    //@ 2e.3 adds
+    /// Wakes the waiting reads when a follower has replied.
+    confirmed: Condvar,
 }
 
 /// Figure 2, "State".
@@ -70,6 +92,33 @@ struct State {
     //@ 2d.3 adds
     /// For each server, whether a snapshot is on its way there.
     snapshot_in_flight: Vec<bool>,
+    //@ 2e.3 adds
+    /// The sequence number of the latest read.
+    last_read: u64,
+    //@ 2e.3 adds
+    /// On a leader: for each server, the latest read that it has confirmed.
+    read_confirmed: Vec<u64>,
+    //@ 2e.4 adds
+    /// On a leader: for each server, the latest read for which it was sent a request.
+    read_requested: Vec<u64>,
+    //@ 2f.1 adds
+    /// The voters before the first change.
+    initial: Configuration,
+    //@ 2f.1 adds
+    /// True after `make`: the voters never change.
+    is_fixed: bool,
+    //@ 2f.5 adds
+    /// On a leader: the server that is catching up before it becomes a voter.
+    learner: Option<ServerId>,
+    //@ 2f.6 adds
+    /// When the last request from a current leader arrived.
+    leader_heard: Option<Instant>,
+    //@ 2f.6 adds
+    /// On a leader: for each server, when its last reply arrived.
+    replied: Vec<Option<Instant>>,
+    //@ 2f.7 adds
+    /// The configuration that is attached to the saved snapshot, if any.
+    snapshot_configuration: Option<Configuration>,
 }
 
 /// Figure 4.
@@ -97,39 +146,49 @@ impl RaftServer for Raft {
     //@ 2a.1 adds
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         //@ 2d.1 adds
-        let persistent = persister.load();
+        //@ 2f.1 removes: let persistent = persister.load();
         //@ 2d.1 adds
-        // The service restores the snapshot itself, and expects the entry after it.
-        let restored = persistent.last_included.index;
-        let state = State {
-            //@ 2d.1 replaces: persistent: persister.load(),
-            persistent,
-            role: Role::Follower,
-            //@ 2a.2 replaces: election_due: Instant::now(),
-            election_due: election_deadline(),
-            //@ 2a.3 adds
-            votes: 0,
-            //@ 2d.1 replaces: commit_index: 0,
-            commit_index: restored,
-            //@ 2d.1 replaces: last_applied: 0,
-            last_applied: restored,
-            next_index: vec![1; peers.len()],
-            match_index: vec![0; peers.len()],
-            //@ 2d.2 adds
-            pending_snapshot: None,
-            //@ 2d.3 adds
-            snapshot_in_flight: vec![false; peers.len()],
-        };
-        let state = Mutex::watched(state);
+        //@ 2f.1 removes: // The service restores the snapshot itself, and expects the entry after it.
+        //@ 2f.1 removes: let restored = persistent.last_included.index;
+        //@ 2f.1 removes: let state = State {
+        //@ 2d.1 replaces:     persistent: persister.load(),
+        //@ 2f.1 removes:     persistent,
+        //@ 2f.1 removes:     role: Role::Follower,
+        //@ 2a.2 replaces:     election_due: Instant::now(),
+        //@ 2f.1 removes:     election_due: election_deadline(),
+        //@ 2a.3 adds
+        //@ 2f.1 removes:     votes: 0,
+        //@ 2d.1 replaces:     commit_index: 0,
+        //@ 2f.1 removes:     commit_index: restored,
+        //@ 2d.1 replaces:     last_applied: 0,
+        //@ 2f.1 removes:     last_applied: restored,
+        //@ 2f.1 removes:     next_index: vec![1; peers.len()],
+        //@ 2f.1 removes:     match_index: vec![0; peers.len()],
+        //@ 2d.2 adds
+        //@ 2f.1 removes:     pending_snapshot: None,
+        //@ 2d.3 adds
+        //@ 2f.1 removes:     snapshot_in_flight: vec![false; peers.len()],
+        //@ 2e.3 adds
+        //@ 2f.1 removes:     last_read: 0,
+        //@ 2e.3 adds
+        //@ 2f.1 removes:     read_confirmed: vec![0; peers.len()],
+        //@ 2e.4 adds
+        //@ 2f.1 removes:     read_requested: vec![0; peers.len()],
+        //@ 2f.1 removes: };
+        //@ 2f.1 removes: let state = Mutex::watched(state);
+        //@ 2e.3 adds
+        //@ 2f.1 removes: let (committed, confirmed) = (Condvar::new(), Condvar::new());
         //@ 2b.2 replaces: let raft = Arc::new(Raft { me, peers, persister, apply, state });
-        let raft = Arc::new(Raft { me, peers, persister, apply, state, committed: Condvar::new() });
-        let timer = raft.clone();
-        thread::spawn(move || timer.election_timer());
+        //@ 2e.3 replaces: let raft = Arc::new(Raft { me, peers, persister, apply, state, committed: Condvar::new() });
+        //@ 2f.1 removes: let raft = Arc::new(Raft { me, peers, persister, apply, state, committed, confirmed });
+        //@ 2f.1 removes: let timer = raft.clone();
+        //@ 2f.1 removes: thread::spawn(move || timer.election_timer());
         //@ 2b.2 adds
-        let applier = raft.clone();
+        //@ 2f.1 removes: let applier = raft.clone();
         //@ 2b.2 adds
-        thread::spawn(move || applier.apply_committed());
-        raft
+        //@ 2f.1 removes: thread::spawn(move || applier.apply_committed());
+        //@ 2f.1 replaces: raft
+        Raft::create(peers, me, None, persister, apply)
     }
 
     //@ 2a.1 adds
@@ -146,26 +205,75 @@ impl RaftServer for Raft {
         if state.role != Role::Leader {
             return Err(NotLeader);
         }
-        let term = state.persistent.current_term;
-        state.persistent.log.push(Entry { term, command });
-        let index = state.last_index();
+        //@ 2f.3 removes: let term = state.persistent.current_term;
+        //@ 2f.3 removes: state.persistent.log.push(Entry { term, command });
+        //@ 2f.3 removes: let index = state.last_index();
         //@ 2c.2 adds
-        // The leader's replica counts towards a majority only once it is durable.
-        state.persist(&self.persister);
+        //@ 2f.3 removes: // The leader's replica counts towards a majority only once it is durable.
+        //@ 2f.3 removes: state.persist(&self.persister);
 
         //@ 2b.5 adds
-        state.match_index[self.me] = index;
+        //@ 2f.3 removes: state.match_index[self.me] = index;
         //@ 2b.5 adds
-        // A single server gets no replies, so it has to commit here.
-        state.advance_commit_index();
+        //@ 2f.3 removes: // A single server gets no replies, so it has to commit here.
+        //@ 2f.3 removes: state.advance_commit_index();
         //@ 2b.5 adds
-        self.committed.notify_all();
+        //@ 2f.3 removes: self.committed.notify_all();
         //@ 2b.5 adds
-        // Waiting for the next heartbeat would delay every command.
-        for server in self.others() {
-            state.send_entries(self, server);
+        //@ 2f.3 removes: // Waiting for the next heartbeat would delay every command.
+        //@ 2f.2 replaces: for server in self.others() {
+        //@ 2f.3 removes: for server in self.others(&state) {
+        //@ 2f.3 removes:     state.send_entries(self, server);
+        //@ 2f.3 removes: }
+        //@ 2f.3 replaces: Ok(EntryId { index, term })
+        Ok(self.append(&mut state, command))
+    }
+
+    //@ 2e.1 adds
+    fn read_index(self: &Arc<Self>) -> Result<Index, NoReadIndex> {
+        //@ 2e.3 replaces: let state = self.state.lock();
+        let mut state = self.state.lock();
+        // Only the leader learns of a commit before any service does.
+        if state.role != Role::Leader {
+            return Err(NoReadIndex);
         }
-        Ok(EntryId { index, term })
+        //@ 2e.2 adds
+        // A new leader has every committed entry, but does not know yet which they are.
+        if !state.has_committed_own_term() {
+            return Err(NoReadIndex);
+        }
+        //@ 2e.3 adds
+        let (term, index) = (state.persistent.current_term, state.commit_index);
+
+        //@ 2e.3 adds
+        // This leader may have been deposed. Only requests sent from now on can rule that out.
+        state.last_read += 1;
+        //@ 2e.3 adds
+        let read = state.last_read;
+        //@ 2e.3 adds
+        state.read_confirmed[self.me] = read;
+        //@ 2e.3 adds
+        //@ 2e.4 removes: for server in self.others() {
+        //@ 2e.4 removes:     state.send_entries(self, server);
+        //@ 2e.4 removes: }
+        //@ 2e.3 adds
+        let deadline = Instant::now() + READ_TIMEOUT;
+        //@ 2e.3 adds
+        while !state.is_confirmed(read) {
+            //@ 2e.4 adds
+            // Ask again after each reply: it may have confirmed only earlier reads.
+            //@ 2f.2 replaces: for server in self.others() {
+            for server in self.others(&state) {
+                state.request_confirmation(self, server);
+            }
+            let timed_out = self.confirmed.wait_until(&mut state, deadline).timed_out();
+            // Replies in a later term as leader say nothing about `index`.
+            if timed_out || !state.has_role(Role::Leader, term) {
+                return Err(NoReadIndex);
+            }
+        }
+        //@ 2e.3 replaces: Ok(state.commit_index)
+        Ok(index)
     }
 
     //@ 2d.1 adds
@@ -176,9 +284,63 @@ impl RaftServer for Raft {
             return;
         }
         let term = state.term_at(index).expect("an applied entry is in the log");
+        //@ 2f.7 adds
+        // A later configuration may still be overwritten, so it stays out of the snapshot.
+        let snapshot = match state.configuration_at(index) {
+            configuration if configuration == state.initial => snapshot,
+            configuration => configuration.attach(&snapshot),
+        };
+        //@ 2f.7 adds
+        state.snapshot_configuration = Configuration::attached_to(&snapshot);
         state.compact(EntryId { index, term });
         // One atomic save: a crash between two would leave a gap, or an overlap.
         self.persister.save_with_snapshot(&state.persistent, snapshot);
+    }
+
+    //@ 2f.1 adds
+    fn make_reconfigurable(
+        peers: Vec<Peer>,
+        me: ServerId,
+        initial: Configuration,
+        persister: Persister,
+        apply: Sender<ApplyMsg>,
+    ) -> Arc<Raft> {
+        Raft::create(peers, me, Some(initial), persister, apply)
+    }
+
+    //@ 2f.1 adds
+    fn configuration(&self) -> Configuration {
+        self.state.lock().configuration()
+    }
+
+    //@ 2f.3 adds
+    fn change_configuration(self: &Arc<Self>, new: Configuration) -> Result<EntryId, ChangeError> {
+        let mut state = self.state.lock();
+        if state.role != Role::Leader {
+            return Err(ChangeError::NotLeader);
+        }
+        // If only one server differs, every old majority overlaps every new one.
+        let [server] = state.configuration().differences(new)[..] else { return Err(ChangeError::Invalid) };
+        if state.is_fixed || server >= self.peers.len() {
+            return Err(ChangeError::Invalid);
+        }
+        if server == self.me {
+            return Err(ChangeError::RemovesLeader);
+        }
+        //@ 2f.4 adds
+        // Until both hold, other servers may use a configuration that is two changes from `new`.
+        if state.has_uncommitted_change() || !state.has_committed_own_term() {
+            return Err(ChangeError::NotReady);
+        }
+        //@ 2f.5 adds
+        // A server that is far behind would hold up commits, so it first catches up as a learner.
+        state.learner = (new.contains(server) && !state.has_caught_up(server)).then_some(server);
+        //@ 2f.5 adds
+        if state.learner.is_some() {
+            return Err(ChangeError::NotReady);
+        }
+        // The configuration takes effect at once, so the new voters commit its entry.
+        Ok(self.append(&mut state, new.to_command()))
     }
 }
 
@@ -187,6 +349,11 @@ impl RaftHandlers for Raft {
     //@ 2a.1 adds
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {
         let mut state = self.state.lock();
+        //@ 2f.6 adds
+        // This comes before the term is observed, or a removed server could depose the leader.
+        if state.is_sticky(self.me) {
+            return RequestVoteReply { term: state.persistent.current_term, vote_granted: false };
+        }
         //@ 2c.1 replaces: state.observe_term(args.term);
         self.observe_and_persist(&mut state, args.term);
         let term = state.persistent.current_term;
@@ -222,6 +389,8 @@ impl RaftHandlers for Raft {
         // A candidate has lost this election. Its vote stays: only a new term clears it.
         state.role = Role::Follower;
         state.election_due = election_deadline();
+        //@ 2f.6 adds
+        state.leader_heard = Some(Instant::now());
 
         //@ 2b.2 adds
         //@ 2b.4 removes: // For now, trust that the entries continue the log.
@@ -263,6 +432,8 @@ impl RaftHandlers for Raft {
         }
         state.role = Role::Follower;
         state.election_due = election_deadline();
+        //@ 2f.6 adds
+        state.leader_heard = Some(Instant::now());
 
         let last = EntryId { index: args.last_included_index, term: args.last_included_term };
         // A delayed snapshot contains nothing new, and would roll the service back.
@@ -278,8 +449,11 @@ impl RaftHandlers for Raft {
             state.persistent.last_included = last;
         }
         self.persister.save_with_snapshot(&state.persistent, args.snapshot.clone());
+        //@ 2f.7 adds
+        state.snapshot_configuration = Configuration::attached_to(&args.snapshot);
         // Only the applier thread sends to the service, which keeps the messages in order.
-        state.pending_snapshot = Some(args.snapshot);
+        //@ 2f.7 replaces: state.pending_snapshot = Some(args.snapshot);
+        state.pending_snapshot = Some(Configuration::detach(&args.snapshot));
         state.commit_index = last.index;
         self.committed.notify_all();
         InstallSnapshotReply { term }
@@ -288,6 +462,73 @@ impl RaftHandlers for Raft {
 
 #[labrpc::traced]
 impl Raft {
+    //@ 2f.1 adds
+    /// Creates the server and starts its threads. Without `initial`, all peers vote, for good.
+    fn create(
+        peers: Vec<Peer>,
+        me: ServerId,
+        initial: Option<Configuration>,
+        persister: Persister,
+        apply: Sender<ApplyMsg>,
+    ) -> Arc<Raft> {
+        let persistent = persister.load();
+        // The service restores the snapshot itself, and expects the entry after it.
+        let restored = persistent.last_included.index;
+        let state = State {
+            persistent,
+            role: Role::Follower,
+            election_due: election_deadline(),
+            votes: 0,
+            commit_index: restored,
+            last_applied: restored,
+            next_index: vec![1; peers.len()],
+            match_index: vec![0; peers.len()],
+            pending_snapshot: None,
+            snapshot_in_flight: vec![false; peers.len()],
+            last_read: 0,
+            read_confirmed: vec![0; peers.len()],
+            read_requested: vec![0; peers.len()],
+            initial: initial.unwrap_or_else(|| Configuration::new(0..peers.len())),
+            is_fixed: initial.is_none(),
+            //@ 2f.5 adds
+            learner: None,
+            //@ 2f.6 adds
+            leader_heard: None,
+            //@ 2f.6 adds
+            replied: vec![None; peers.len()],
+            //@ 2f.7 adds
+            snapshot_configuration: Configuration::attached_to(&persister.snapshot_with_configuration()),
+        };
+        let state = Mutex::watched(state);
+        let (committed, confirmed) = (Condvar::new(), Condvar::new());
+        let raft = Arc::new(Raft { me, peers, persister, apply, state, committed, confirmed });
+        let timer = raft.clone();
+        thread::spawn(move || timer.election_timer());
+        let applier = raft.clone();
+        thread::spawn(move || applier.apply_committed());
+        raft
+    }
+
+    //@ 2f.3 adds
+    /// On a leader: appends a command or a configuration to the log, and starts to replicate it.
+    fn append(self: &Arc<Self>, state: &mut State, command: Command) -> EntryId {
+        let term = state.persistent.current_term;
+        state.persistent.log.push(Entry { term, command });
+        let index = state.last_index();
+        // The leader's replica counts towards a majority only once it is durable.
+        state.persist(&self.persister);
+
+        state.match_index[self.me] = index;
+        // A single voter gets no replies, so it has to commit here.
+        state.advance_commit_index();
+        self.committed.notify_all();
+        // Waiting for the next heartbeat would delay every command.
+        for server in self.others(state) {
+            state.send_entries(self, server);
+        }
+        EntryId { index, term }
+    }
+
     //@ 2a.3 adds
     /// Starts an election on each timeout (5.2). Runs on its own thread for the lifetime of the server.
     fn election_timer(self: Arc<Self>) {
@@ -313,6 +554,14 @@ impl Raft {
         if state.role == Role::Leader {
             return;
         }
+        //@ 2f.2 adds
+        // The timer keeps running, because this server may become a voter later.
+        if !state.configuration().contains(self.me) {
+            return;
+        }
+        //@ 2f.5 adds
+        // A learner from an earlier term must not be asked for its vote, nor get the new log.
+        state.learner = None;
         state.role = Role::Candidate;
         state.persistent.current_term += 1;
         state.persistent.voted_for = Some(self.me);
@@ -330,7 +579,8 @@ impl Raft {
             last_log_term: state.last_term(),
         };
         // Each call has its own thread, so an unreachable server delays no other.
-        for server in self.others() {
+        //@ 2f.2 replaces: for server in self.others() {
+        for server in self.others(&state) {
             let (raft, args) = (self.clone(), args.clone());
             thread::spawn(move || raft.call_request_vote(server, &args));
         }
@@ -354,9 +604,11 @@ impl Raft {
     }
 
     //@ 2a.3 adds
-    /// On a candidate: becomes leader if more than half of all servers have voted for it (5.2).
+    //@ 2f.2 replaces: /// On a candidate: becomes leader if more than half of all servers have voted for it (5.2).
+    /// On a candidate: becomes leader if more than half of the voters have voted for it (5.2).
     fn lead_if_elected(self: &Arc<Self>, state: &mut State) {
-        if state.votes > self.peers.len() / 2 {
+        //@ 2f.2 replaces: if state.votes > self.peers.len() / 2 {
+        if state.votes > state.configuration().len() / 2 {
             // Only a candidate counts votes, so this happens at most once per term.
             state.role = Role::Leader;
             //@ 2b.5 adds
@@ -380,7 +632,8 @@ impl Raft {
             if !state.has_role(Role::Leader, term) {
                 return;
             }
-            for server in self.others() {
+            //@ 2f.2 replaces: for server in self.others() {
+            for server in self.others(&state) {
                 //@ 2b.5 removes: let args = AppendEntriesArgs {
                 //@ 2b.5 removes:     term,
                 //@ 2b.5 removes:     leader_id: self.me,
@@ -402,7 +655,8 @@ impl Raft {
 
     //@ 2a.4 adds
     /// Sends one AppendEntries, and handles the reply. Blocks, so the caller must not hold the lock.
-    fn call_append_entries(self: &Arc<Self>, server: ServerId, args: &AppendEntriesArgs) {
+    //@ 2e.3 replaces: fn call_append_entries(self: &Arc<Self>, server: ServerId, args: &AppendEntriesArgs) {
+    fn call_append_entries(self: &Arc<Self>, server: ServerId, args: &AppendEntriesArgs, read: u64) {
         let Some(reply) = self.peers[server].call(args) else { return };
         let mut state = self.state.lock();
         // A deposed leader may never hear from its successor, but a reply has the new term.
@@ -413,6 +667,13 @@ impl Raft {
         if !state.has_role(Role::Leader, args.term) {
             return;
         }
+        //@ 2e.3 adds
+        // Even a rejection shows that the follower was still in this term after `read` started.
+        state.read_confirmed[server] = state.read_confirmed[server].max(read);
+        //@ 2e.3 adds
+        self.confirmed.notify_all();
+        //@ 2f.6 adds
+        state.replied[server] = Some(Instant::now());
         //@ 2b.5 adds
         if reply.success {
             // The reply acknowledges what was sent, not what the log contains by now.
@@ -468,7 +729,8 @@ impl Raft {
             leader_id: self.me,
             last_included_index: last.index,
             last_included_term: last.term,
-            snapshot: self.persister.snapshot(),
+            //@ 2f.7 replaces: snapshot: self.persister.snapshot(),
+            snapshot: self.persister.snapshot_with_configuration(),
         };
         drop(state);
 
@@ -478,6 +740,8 @@ impl Raft {
         let Some(reply) = reply else { return };
         self.observe_and_persist(&mut state, reply.term);
         if state.has_role(Role::Leader, term) {
+            //@ 2f.6 adds
+            state.replied[server] = Some(Instant::now());
             // The follower has the snapshot that was sent, even if there is a newer one by now.
             state.record_match(server, last.index);
             state.send_entries(&self, server);
@@ -495,9 +759,14 @@ impl Raft {
     }
 
     //@ 2a.3 adds
-    /// The IDs of all other servers.
-    fn others(&self) -> Vec<ServerId> {
-        (0..self.peers.len()).filter(|&server| server != self.me).collect()
+    //@ 2f.2 replaces: /// The IDs of all other servers.
+    //@ 2f.5 replaces: /// The IDs of the other voters.
+    /// The IDs of the other voters, and of the learner.
+    //@ 2f.2 replaces: fn others(&self) -> Vec<ServerId> {
+    fn others(&self, state: &State) -> Vec<ServerId> {
+        //@ 2f.2 replaces: (0..self.peers.len()).filter(|&server| server != self.me).collect()
+        //@ 2f.5 replaces: state.configuration().without(self.me).voters().collect()
+        state.configuration().without(self.me).voters().chain(state.learner).collect()
     }
 }
 
@@ -573,6 +842,11 @@ impl State {
     //@ 2b.5 adds
     /// On a leader: sends one AppendEntries to `server`, without waiting for the reply (5.3).
     fn send_entries(&self, raft: &Arc<Raft>, server: ServerId) {
+        //@ 2f.3 adds
+        // A late reply must not make the leader send a server its own uncommitted removal.
+        if !raft.others(self).contains(&server) {
+            return;
+        }
         let term = self.persistent.current_term;
         let next = self.next_index[server];
         //@ 2d.1 adds
@@ -599,9 +873,93 @@ impl State {
             entries,
             leader_commit: self.commit_index,
         };
+        //@ 2e.3 adds
+        // The reply will confirm the reads that have started by now, and no later ones.
+        let read = self.last_read;
         // The caller holds the lock, so the call needs another thread.
         let raft = raft.clone();
-        thread::spawn(move || raft.call_append_entries(server, &args));
+        //@ 2e.3 replaces: thread::spawn(move || raft.call_append_entries(server, &args));
+        thread::spawn(move || raft.call_append_entries(server, &args, read));
+    }
+
+    //@ 2e.4 adds
+    /// On a leader: sends `server` one request for all waiting reads, unless such a request is in flight.
+    fn request_confirmation(&mut self, raft: &Arc<Raft>, server: ServerId) {
+        // If that request is lost, the reply to the next heartbeat ends the wait for it.
+        let is_in_flight = self.read_requested[server] > self.read_confirmed[server];
+        if !is_in_flight && self.read_confirmed[server] < self.last_read {
+            self.read_requested[server] = self.last_read;
+            self.send_entries(raft, server);
+        }
+    }
+
+    //@ 2e.3 adds
+    /// On a leader: true if a majority has confirmed the read with this sequence number (8).
+    fn is_confirmed(&self, read: u64) -> bool {
+        //@ 2f.8 removes: let confirmations = self.read_confirmed.iter().filter(|&&latest| latest >= read).count();
+        //@ 2f.8 removes: confirmations > self.read_confirmed.len() / 2
+        //@ 2f.8 adds
+        // A learner replies too, but it has no say in elections.
+        self.is_majority(|voter| self.read_confirmed[voter] >= read)
+    }
+
+    //@ 2e.2 adds
+    /// On a leader: true once it has committed an entry of its own term (5.4.2).
+    fn has_committed_own_term(&self) -> bool {
+        // The last entry would not do: it may be from this term, but still uncommitted.
+        self.term_at(self.commit_index) == Some(self.persistent.current_term)
+    }
+
+    //@ 2f.1 adds
+    /// The latest configuration, whether or not it is committed (thesis 4.1).
+    fn configuration(&self) -> Configuration {
+        self.configuration_at(self.last_index())
+    }
+
+    //@ 2f.1 adds
+    /// The configuration as of the entry at `index`. Nothing is cached, so nothing can go stale.
+    fn configuration_at(&self, index: Index) -> Configuration {
+        // This spares a fixed cluster the search of its whole log.
+        if self.is_fixed {
+            return self.initial;
+        }
+        let entries = &self.persistent.log[..self.position(index + 1)];
+        let in_log = entries.iter().rev().find_map(|entry| entry.command.configuration());
+        //@ 2f.7 replaces: in_log.unwrap_or(self.initial)
+        in_log.or(self.snapshot_configuration).unwrap_or(self.initial)
+    }
+
+    //@ 2f.4 adds
+    /// True if the log has a configuration after the commit index, whichever leader appended it.
+    fn has_uncommitted_change(&self) -> bool {
+        let uncommitted = &self.persistent.log[self.position(self.commit_index + 1)..];
+        uncommitted.iter().any(|entry| entry.command.configuration().is_some())
+    }
+
+    //@ 2f.5 adds
+    /// On a leader: true if `server` can become a voter without holding up commits.
+    fn has_caught_up(&self, server: ServerId) -> bool {
+        // While the log is short, a server that is down also lacks only a few entries.
+        self.match_index[server] > 0 && self.match_index[server] + LAG_MAX >= self.commit_index
+    }
+
+    //@ 2f.6 adds
+    /// Leader stickiness: true while this server knows that a leader is alive (thesis 4.2.3).
+    fn is_sticky(&self, me: ServerId) -> bool {
+        let is_recent = |time: Option<Instant>| time.is_some_and(|at| at.elapsed() < ELECTION_TIMEOUT_MIN);
+        match self.role {
+            _ if self.is_fixed => false,
+            // Once a leader has lost its majority, the others may need its vote.
+            Role::Leader => self.is_majority(|voter| voter == me || is_recent(self.replied[voter])),
+            Role::Follower | Role::Candidate => is_recent(self.leader_heard),
+        }
+    }
+
+    //@ 2f.6 adds
+    /// True if `condition` holds for more than half of the voters.
+    fn is_majority(&self, condition: impl Fn(ServerId) -> bool) -> bool {
+        let configuration = self.configuration();
+        configuration.voters().filter(|&voter| condition(voter)).count() > configuration.len() / 2
     }
 
     //@ 2b.5 adds
@@ -615,7 +973,8 @@ impl State {
     //@ 2b.5 adds
     /// On a leader: commits what a majority has stored (5.3, 5.4.2).
     fn advance_commit_index(&mut self) {
-        let mut indexes = self.match_index.clone();
+        //@ 2f.2 replaces: let mut indexes = self.match_index.clone();
+        let mut indexes = Vec::from_iter(self.configuration().voters().map(|voter| self.match_index[voter]));
         indexes.sort_unstable();
         // The servers from this position on are a majority, and all of them store this index.
         let index = indexes[(indexes.len() - 1) / 2];

@@ -10,8 +10,9 @@
 //! - `report` (optional): the test whose report goes into `REPORTS.md`, and into its golden file (`golden.rs`).
 //! - `shows` (optional): phrases that this report must contain, in order and separated by ` | `.
 //! - `omits` (optional): phrases that it must not contain, also separated by ` | `.
-//! - `on` (optional): the design to patch instead of the reference: `model_raft`, `model_kv`, or a folder among the
-//!   variants or next to the patch. If the patch has no changes, the design itself is the bug.
+//! - `on` (optional): the design to patch instead of the reference: `model_raft`, `model_kv`, `model_shard`, or a
+//!   folder among the variants or next to the patch. If the patch has no changes, the design itself is the bug. The
+//!   model solution has the core, and the bug's stage with its prerequisites.
 
 use std::path::{Path, PathBuf};
 
@@ -116,7 +117,7 @@ impl Bug {
 
     fn design_with(&self, kit: &Kit, patched: Sources) -> Result<Overlay, Error> {
         match design_folder(kit, &self.patch)? {
-            Some(folder) => Design::at(kit, &folder)?.overlay(kit, patched),
+            Some(folder) => Design::at(kit, &folder)?.overlay(kit, Some(&self.stage), patched),
             None => Ok(patched.into_iter().collect()),
         }
     }

@@ -41,11 +41,12 @@ impl Design {
         Ok(Design { folder: folder.into(), lab, is_whole: lab.modules.first().is_some_and(has) })
     }
 
-    /// The overlay that contains this design. `patched` overrides files of the design or of the kit.
-    pub(super) fn overlay(&self, kit: &Kit, patched: Sources) -> Result<Overlay, Error> {
+    /// The overlay that contains this design. `patched` overrides files of the design or of the kit. The model solution
+    /// is finished, unless a `stage` limits it to that stage and the core.
+    pub(super) fn overlay(&self, kit: &Kit, stage: Option<&str>, patched: Sources) -> Result<Overlay, Error> {
         let reference = reference_of(self.lab);
         let is_one_module = kit.root().join(&reference).join("mod.rs").is_file();
-        let mut sources = read_sources(kit.root(), &self.folder)?;
+        let mut sources = read_sources(kit.root(), &self.folder, stage)?;
         sources.extend(patched);
         let place = |path: PathBuf| match path.strip_prefix(&self.folder) {
             Ok(inside) => reference.join(in_reference(inside, is_one_module)),

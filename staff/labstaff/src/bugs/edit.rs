@@ -87,7 +87,7 @@ fn patches(selection: &Selection) -> Result<Vec<(&Subject, Patch)>, Error> {
 
 /// The files under `root` that a patch may change: the reference, or the design that it names.
 fn editable(kit: &Kit, patch: &Patch, root: &Path) -> Result<Sources, Error> {
-    read_sources(root, &design_folder(kit, patch)?.unwrap_or_else(|| PathBuf::from(REFERENCE)))
+    read_sources(root, &design_folder(kit, patch)?.unwrap_or_else(|| PathBuf::from(REFERENCE)), patch.stage())
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@ use lab::run::grade::Grade;
 use lab::run::runner;
 use labgrading::{Catalog, Class, FailureReport, SeedRange, Test};
 use lablauncher::code::{is_optional_lab, uses_file};
+use labrelease::student_kit::ANSWERS;
 use labworktree::Overlay;
 
 use super::builder::Builder;
@@ -78,7 +79,7 @@ impl Variant {
     pub(super) fn overlay(&self, kit: &Kit) -> Result<Overlay, Error> {
         match &self.source {
             Source::Reference => Ok(Overlay::default()),
-            Source::Folder(folder) => Design::at(kit, folder)?.overlay(kit, Sources::new()),
+            Source::Folder(folder) => Design::at(kit, folder)?.overlay(kit, None, Sources::new()),
             Source::Patch(patch) => Ok(patch.apply(kit)?.into_iter().collect()),
         }
     }
@@ -107,10 +108,10 @@ impl Variant {
     }
 
     /// The stages that may end as "not started". A Raft or service written from scratch may lack the optional
-    /// extensions of the required labs. Everything else derives from the reference, which is complete.
+    /// extensions of the required labs. Everything else is complete, like the reference and the model solution.
     pub(super) fn optional_stages<'a>(&self, catalog: &'a Catalog, kit: &Kit) -> Result<Vec<&'a str>, Error> {
         let is_from_scratch = match &self.source {
-            Source::Folder(folder) => Design::at(kit, folder)?.is_whole,
+            Source::Folder(folder) => !folder.starts_with(ANSWERS) && Design::at(kit, folder)?.is_whole,
             _ => false,
         };
         let extensions =
@@ -124,7 +125,7 @@ impl Variant {
             Source::Reference => String::new(),
             Source::Patch(patch) => patch.field(key).unwrap_or_default().into(),
             Source::Folder(folder) => {
-                let (sources, prefix) = (read_sources(kit.root(), folder)?, format!("//! {key}:"));
+                let (sources, prefix) = (read_sources(kit.root(), folder, None)?, format!("//! {key}:"));
                 let lines = sources.values().flat_map(|code| code.lines());
                 Vec::from_iter(lines.filter_map(|line| line.strip_prefix(&prefix))).join(" ")
             }

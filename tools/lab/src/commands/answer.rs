@@ -12,7 +12,7 @@ use crate::kit::identity::{Course, IDENTITY, Identity};
 use crate::kit::{Code, Kit};
 use crate::lint::items;
 use crate::run::next_step::{Work, responsible_task, task_in_progress};
-use crate::run::saved_grades;
+use crate::run::saved_grades::{self, SavedGrades};
 use crate::show;
 use crate::terminal::{self, put};
 
@@ -20,13 +20,16 @@ use crate::terminal::{self, put};
 pub(super) const HELP: &str = "\
 Show a task's answer, or compare a stage with your code.
 
-The answers form one model solution of stages 2A to 3B, for self-study. A kit has them only if it was created with \
+The answers form one model solution of all stages, for self-study. A kit has them only if it was created with \
 --with-answers. This command never changes your files.
 
 Without arguments, it shows the answer to the task that you are working on: whole functions, with the new lines marked, \
 and the signatures of what they use from earlier answers. `cargo lab answer 2b 3` shows the answer to \
 task 3 of 2B. `cargo lab answer 2b` compares your code with the model solution at the end of 2B, \
-function by function, so it reveals all of that stage's answers.";
+function by function, so it reveals all of that stage's answers.
+
+An answer builds on the stages that its own stage needs. It also keeps the code of other tasks whose checkpoints \
+you have passed, so you can take the optional stages in any order.";
 
 #[derive(Args, Debug)]
 pub(super) struct AnswerArguments {
@@ -40,6 +43,12 @@ pub(super) struct AnswerArguments {
 
 pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> Result<(), Error> {
     let answers = Answers::read(kit)?.ok_or_else(|| no_answers(kit))?;
+    let saved = saved_grades::read(kit)?;
+    let is_written = |task: &Task| {
+        let is_graded = saved.of_stage(&task.stage).next().is_some();
+        is_graded
+            && task_in_progress(catalog, &saved, &task.stage).is_none_or(|next| next.task > Some(task.number))
+    };
     let (stage, number) = match &arguments.stage {
         Some(name) => match named_task(catalog, &name.to_lowercase())? {
             Some(task) if arguments.task.is_some_and(|number| number != task.number) => {
@@ -52,7 +61,7 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> 
             Some(task) => (task.stage, Some(task.number)),
             None => (name.to_lowercase(), arguments.task),
         },
-        None => current_task(catalog, kit, &answers).map(|task| (task.stage, Some(task.number)))?,
+        None => current_task(catalog, kit, &saved, &answers).map(|task| (task.stage, Some(task.number)))?,
     };
     let tasks = tasks_of(&answers, &stage)?;
     let (first, last) = (tasks[0], tasks[tasks.len() - 1]);
@@ -62,10 +71,13 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> 
                 let (stage, first, last) = (stage.to_uppercase(), first.number, last.number);
                 Error::Usage(format!("{stage} has no task {number}; its tasks are {first} to {last}"))
             })?;
-            Vec::from_iter(answers.of(task, task)?.iter().map(|answer| show::answers::task(task, answer)))
+            Vec::from_iter(
+                answers.of(task, task, is_written)?.iter().map(|answer| show::answers::task(task, answer)),
+            )
         }
         None => {
-            let compared = answers.of(first, last)?.into_iter().map(|answer| compare(kit, &stage, &answer));
+            let compared =
+                answers.of(first, last, is_written)?.into_iter().map(|answer| compare(kit, &stage, &answer));
             compared.collect::<Result<_, Error>>()?
         }
     };
@@ -97,9 +109,8 @@ fn named_task(catalog: &Catalog, name: &str) -> Result<Option<Task>, Error> {
 }
 
 /// The task that the student should work on next, if the grades tell.
-fn current_task(catalog: &Catalog, kit: &Kit, answers: &Answers) -> Result<Task, Error> {
-    let last = saved_grades::read(kit)?;
-    let Some(test) = Work::read(catalog, kit, &last, &[Code::STUDENT])?.test() else {
+fn current_task(catalog: &Catalog, kit: &Kit, last: &SavedGrades, answers: &Answers) -> Result<Task, Error> {
+    let Some(test) = Work::read(catalog, kit, last, &[Code::STUDENT])?.test() else {
         return Err(Error::Usage(
             "no task is left\nTo compare a stage with the model solution, name it: cargo lab answer 2b"
                 .into(),
@@ -110,8 +121,8 @@ fn current_task(catalog: &Catalog, kit: &Kit, answers: &Answers) -> Result<Task,
     let task = task_of(test)?;
     // A panic may come from any task, but the one being written is what the student has asked for.
     let is_being_written =
-        task_in_progress(catalog, &last, stage).is_some_and(|written| written.task == test.task);
-    (is_being_written || responsible_task(catalog, &last, test).is_some()).then_some(task).ok_or_else(|| {
+        task_in_progress(catalog, last, stage).is_some_and(|written| written.task == test.task);
+    (is_being_written || responsible_task(catalog, last, test).is_some()).then_some(task).ok_or_else(|| {
         Error::Usage(format!(
             "{} fails, but the cause may be in the code of any task\n\
              To see a task's answer, add its number: cargo lab answer {stage} TASK\n\

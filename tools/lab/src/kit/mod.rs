@@ -8,6 +8,7 @@ pub(crate) mod checksums;
 pub mod executables;
 pub mod identity;
 mod plan;
+pub mod prerequisites;
 pub mod pristine;
 #[doc(hidden)]
 pub mod sources;

@@ -11,11 +11,14 @@ const CONTEXT: usize = 1;
 
 /// The answer to a task, as Rust code. Comments mark what it changes, and list what it borrows.
 pub(crate) fn task(task: &Task, answer: &Answer<'_>) -> String {
-    let mut text = format!(
-        "// The answer to {task}, in {}.\n\
-         // It is part of one model solution, so adapt it to your own fields and helpers.\n",
-        answer.path
-    );
+    let tokens =
+        |item: &Item| Vec::from_iter(code_lines(&item.text).into_iter().flat_map(|line| line.tokens));
+    let has_same_code = |item: &Item| answer.before.iter().any(|earlier| tokens(earlier) == tokens(item));
+    let advice = match answer.written.iter().all(has_same_code) {
+        true => "The model solution needs no new code here. These parts already do the task.",
+        false => "It is part of one model solution, so adapt it to your own fields and helpers.",
+    };
+    let mut text = format!("// The answer to {task}, in {}.\n// {advice}\n", answer.path);
     for group in answer.borrowed.chunk_by(|one, next| one.0 == next.0) {
         text += &format!("//\n// It uses, from the answer to {}:\n", group[0].0);
         for (_, declaration) in group {

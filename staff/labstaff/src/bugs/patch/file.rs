@@ -45,6 +45,11 @@ impl Patch {
         value.ok_or_else(|| format!("its header lacks '{key}: ...'"))
     }
 
+    /// The stage in its header, which selects the version of the model solution that it applies to.
+    pub(crate) fn stage(&self) -> Option<&str> {
+        self.field("stage").ok()
+    }
+
     pub(crate) fn description(&self) -> &str {
         self.head.split_once("\n\n").map_or("", |(_, description)| description).trim()
     }
@@ -91,7 +96,7 @@ impl Patch {
 
     fn apply_to(&self, kit: &Kit, changed: &mut Sources) -> Result<(), Error> {
         for message in self.head.lines().filter_map(|line| value_of(line, DROP_ASSERT)) {
-            let mut reference = read_sources(kit.root(), Path::new(REFERENCE))?;
+            let mut reference = read_sources(kit.root(), Path::new(REFERENCE), None)?;
             reference.extend(changed.clone());
             changed.extend([drop_assertion(&reference, message).map_err(|why| self.error(why))?]);
         }
@@ -103,7 +108,7 @@ impl Patch {
             let (title, hunks) = part.split_once('\n').unwrap_or((part, ""));
             let name = title["--- ".len()..].split('\t').next().unwrap_or_default().trim();
             let path = Path::new(name.strip_prefix("a/").unwrap_or(name));
-            let old = current(kit, changed, path).map_err(|error| reject(0, &error))?;
+            let old = self.current(kit, changed, path).map_err(|error| reject(0, &error))?;
             let new = if hunks.starts_with("+++ ") {
                 let unified = diffy::Patch::from_str(part).map_err(|error| reject(0, &error))?;
                 diffy::apply(&old, &unified).map_err(|error| reject(0, &error))?
@@ -114,6 +119,15 @@ impl Patch {
             first_line += part.lines().count();
         }
         Ok(())
+    }
+
+    /// A file's content with the changes so far applied.
+    fn current(&self, kit: &Kit, changed: &Sources, path: &Path) -> Result<String, Error> {
+        if let Some(text) = changed.get(path) {
+            return Ok(text.clone());
+        }
+        let text = read_source(kit.root(), path, self.stage())?;
+        text.ok_or_else(|| Error::Kit(format!("{} is not written yet in this patch's stage", path.display())))
     }
 
     /// Generates a patch that keeps this header and produces `edited`. With `drops_assertions`, deleted assertions
@@ -127,7 +141,7 @@ impl Patch {
         let base = self.apply_bases(kit)?;
         let (mut dropped, mut body) = (String::new(), String::new());
         for (path, new) in edited {
-            let mut old = current(kit, &base, path)?;
+            let mut old = self.current(kit, &base, path)?;
             if drops_assertions && path.starts_with(REFERENCE) {
                 let deleted =
                     |line: &str| assertion_message(line).filter(|&message| !new.contains(message)).is_some();
@@ -160,19 +174,15 @@ fn read(path: &Path) -> Result<String, Error> {
     fs::read_to_string(path).map_err(|error| Error::file("read", path, &error))
 }
 
-/// The code in a file under `root`. The model solution reads as a student's file would, without its directives.
-fn read_source(root: &Path, path: &Path) -> Result<String, Error> {
+/// The code in a file under `root`. The model solution reads as a student's file would, without its directives:
+/// finished, or after the core and `stage`. `None` if that student has not started the file.
+fn read_source(root: &Path, path: &Path, stage: Option<&str>) -> Result<Option<String>, Error> {
     let text = read(&root.join(path))?;
-    if !path.starts_with(ANSWERS) {
-        return Ok(text);
+    if !path.starts_with(ANSWERS) || !text.contains("//@") {
+        return Ok(Some(text));
     }
     let model = Model::parse(&text).map_err(|why| Error::Kit(format!("{}, {why}", path.display())))?;
-    Ok(model.after_each_stage().pop().unwrap_or(text))
-}
-
-/// A file's content with the changes so far applied.
-fn current(kit: &Kit, changed: &Sources, path: &Path) -> Result<String, Error> {
-    changed.get(path).map_or_else(|| read_source(kit.root(), path), |text| Ok(text.clone()))
+    Ok(stage.map_or_else(|| model.after_each_stage().pop(), |stage| model.after_core_and(stage)))
 }
 
 /// Splits a multi-file diff into one part per file.
@@ -205,13 +215,14 @@ fn drop_assertion(sources: &Sources, message: &str) -> Result<(PathBuf, String),
     }
 }
 
-/// The Rust files under `root/folder`, keyed by path relative to `root`.
-pub(crate) fn read_sources(root: &Path, folder: &Path) -> Result<Sources, Error> {
+/// The Rust files under `root/folder`, keyed by path relative to `root`. For `stage`, see [`read_source`].
+pub(crate) fn read_sources(root: &Path, folder: &Path, stage: Option<&str>) -> Result<Sources, Error> {
     let folder = root.join(folder);
     let mut files = files_under(&folder).map_err(|error| Error::file("read", &folder, &error))?;
     files.retain(|file| file.extension().is_some_and(|extension| extension == "rs"));
     let paths = files.iter().map(|file| file.strip_prefix(root).expect("it is below"));
-    paths.map(|path| Ok((path.to_owned(), read_source(root, path)?))).collect()
+    let source = |path: &Path| Ok(read_source(root, path, stage)?.map(|text| (path.to_owned(), text)));
+    paths.map(source).filter_map(Result::transpose).collect()
 }
 
 /// The patches directly in a folder, sorted by name.

@@ -3,7 +3,7 @@
 use labgrading::{Catalog, Stage};
 use labrelease::Files;
 
-use super::prerequisites::is_standard;
+use lab::kit::prerequisites::is_standard;
 
 /// The stages that the book's text treats as required. It calls the kit's other stages optional.
 const REQUIRED: [&str; 6] = ["2a", "2b", "2c", "2d", "3a", "3b"];

@@ -49,7 +49,7 @@ stages 4A to 4C are required. Grade its submissions with --kv reference.
 --start-at LAB does the same for any lab in the catalogue: the kit includes the reference for the labs that LAB builds \
 on. If all stages of LAB are optional, they become required in this kit.
 
-With --with-answers, the kit includes a model solution of stages 2A to 3B for self-study, which `cargo lab answer` shows \
+With --with-answers, the kit includes a model solution of all stages for self-study, which `cargo lab answer` shows \
 task by task. An update keeps it. A course's kit cannot have it. Such a folder also gets the libraries \
 that this clone has compiled, which shortens its first run.
 
@@ -90,7 +90,7 @@ pub(crate) struct ReleaseArguments {
     /// Release the students' files as they are in this kit, even if they have answers. Each answer is named.
     #[arg(long)]
     as_it_is: bool,
-    /// Include the answers to stages 2A to 3B, for self-study.
+    /// Include the answers to all stages, for self-study.
     #[arg(long)]
     with_answers: bool,
     /// The name of the course, such as "CS 451, spring 2027". With --update, the default is the name in DIR.

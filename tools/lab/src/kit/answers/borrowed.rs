@@ -67,7 +67,8 @@ pub(super) fn borrowed<'a>(
     written: &[Item],
 ) -> Vec<(&'a Task, Declaration)> {
     let after = |last: Option<&Task>| {
-        declarations(&items(&model.code(|task| Some(task) <= last)).unwrap_or_default())
+        let code = model.code(|task| last.is_some_and(|last| last == task || last.needs(task)));
+        declarations(&items(&code).unwrap_or_default())
     };
     let is_among = |one: &Declaration, all: &[Declaration]| all.iter().any(|other| other.is_same_as(one));
     let tokens =

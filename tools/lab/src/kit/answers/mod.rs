@@ -89,12 +89,22 @@ impl Answers {
     }
 
     /// What the tasks from `first` to `last` write, in each file that they change.
-    pub(crate) fn of(&self, first: &Task, last: &Task) -> Result<Vec<Answer<'_>>, Error> {
+    ///
+    /// The code also has the tasks that they need, and the independent ones for which `is_written` holds. A learner
+    /// who has done 3C thus keeps that work in the answers to 3D, and nobody else sees it there.
+    pub(crate) fn of(
+        &self,
+        first: &Task,
+        last: &Task,
+        is_written: impl Fn(&Task) -> bool,
+    ) -> Result<Vec<Answer<'_>>, Error> {
+        let is_before =
+            |task: &Task| first.needs(task) || (task != first && !task.needs(first) && is_written(task));
         let mut answers = Vec::new();
         for (path, model) in &self.0 {
             let split = |code: String| items(&code).map_err(|_| damaged(&format!("{path} is not Rust code")));
-            let before = split(model.code(|task| task < first))?;
-            let mut written = split(model.code(|task| task <= last))?;
+            let before = split(model.code(is_before))?;
+            let mut written = split(model.code(|task| is_before(task) || (first..=last).contains(&task)))?;
             written.retain(|item| !before.contains(item));
             answers.extend((!written.is_empty()).then(|| Answer {
                 path,
