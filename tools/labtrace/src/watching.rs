@@ -94,6 +94,11 @@ impl Trace {
         }
     }
 
+    /// True if any change to a watched variable is recorded.
+    pub fn has_updates(&self) -> bool {
+        !self.updates.is_empty()
+    }
+
     /// False if a rerun has other events. The hash leaves out printed lines, which `Debug` may have added.
     pub fn has_events_of(&self, rerun: &Trace) -> bool {
         rerun.events.len() == self.events.len()

@@ -5,6 +5,7 @@ use std::fmt::Display;
 use std::mem;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use labgrading::Scope;
@@ -45,6 +46,8 @@ pub(crate) struct Outputs {
     pub(crate) waiting: Arc<Mutex<Vec<(NodeId, WaitingThread)>>>,
     /// See [`Context::note_obstacle`].
     pub(crate) obstacle: Arc<Mutex<Option<String>>>,
+    /// The number of calls to [`Context::setup`] that have not returned.
+    pub(crate) setups: Arc<AtomicUsize>,
     pub(crate) service_decoder: SharedServiceDecoder,
     /// What a diagnostic rerun adds to its trace.
     pub(crate) inspection: Arc<Inspection>,
@@ -65,6 +68,7 @@ impl Outputs {
             failed: Arc::default(),
             waiting: Arc::default(),
             obstacle: Arc::default(),
+            setups: Arc::default(),
             service_decoder: Arc::default(),
             inspection: Arc::default(),
         }
@@ -238,6 +242,15 @@ impl Context {
     #[doc(hidden)]
     pub fn note_obstacle(&self, sentence: Option<String>) {
         *self.outputs.obstacle.lock() = sentence;
+    }
+
+    /// Runs steps that only prepare a checkpoint's case, such as an election. A failure in them gets the hints for the
+    /// violated rule, instead of the checkpoint's own. The run is not affected.
+    pub fn setup<T>(&self, steps: impl FnOnce() -> T) -> T {
+        self.outputs.setups.fetch_add(1, Ordering::Relaxed);
+        let result = steps();
+        self.outputs.setups.fetch_sub(1, Ordering::Relaxed);
+        result
     }
 
     /// Begins step `number` of a generated test, counting from 1. Returns false if the test must skip the step: a

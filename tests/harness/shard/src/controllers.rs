@@ -205,7 +205,7 @@ impl ShardCluster {
     /// Appends a configuration and completes its migrations.
     pub fn configure(&self, line: &str) {
         self.add_line(line);
-        self.take_over();
+        self.call_log.context.setup(|| self.take_over());
     }
 
     /// Resends up to `count` migration steps that were already acknowledged, in random order.

@@ -73,7 +73,7 @@ impl GroupScript<'_> {
         let (term, first_state) = (script.raft.elect(), PersistentState::default());
         let mut group =
             GroupScript { term, script, number: 0, role: None, first_state, filling: String::new() };
-        shards.iter().for_each(|&shard| group.install(shard, 1, &Content::default()));
+        group.raft.setup(|| shards.iter().for_each(|&shard| group.install(shard, 1, &Content::default())));
         group.first_state = group.raft.disk();
         group
     }

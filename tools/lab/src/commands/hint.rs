@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use labgrading::{Catalog, Evidence, HintLevels, Hints, Test};
 
 use crate::error::Error;
+use crate::kit::prerequisites::includes;
 use crate::kit::{Code, Kit, answers, chapters, hints};
+use crate::run::compile_error;
 use crate::run::next_step::{
     Version, Work, choose, failure, is_general, responsible_task, starts_task, teaches,
 };
 use crate::run::saved_grades::{self, SavedGrade, SavedGrades, read_note, write_note};
-use crate::run::{compile_error, traces};
 use crate::students::up_to_lab;
 use crate::terminal::{self, fitted, put, wrapped};
 
@@ -159,7 +160,8 @@ fn find<'a>(catalog: &'a Catalog, last: &SavedGrades, name: &str) -> Option<Requ
         .or_else(|| of_stage().next().map(Request::Test))
 }
 
-/// The failure, the usual causes that fit its run or else a link to all of them, and how to trace a wrong value.
+/// The failure, the usual causes that its run does not rule out (or else a link to all of them), and how to trace a
+/// wrong value.
 fn diagnosis(
     catalog: &Catalog,
     kit: &Kit,
@@ -167,22 +169,16 @@ fn diagnosis(
     failure: &SavedGrade,
     interface: Interface,
 ) -> String {
-    // Hints must still work if the trace is damaged.
-    let trace = traces::kept(kit, test).ok().flatten().map(|(_, trace)| trace);
-    let diagnosis = trace.as_ref().and_then(|trace| trace.diagnosis.as_ref());
-    let causes = match diagnosis.map_or(&[][..], |diagnosis| &diagnosis.causes) {
+    let causes = match &failure.leads.causes[..] {
         [] => {
             let table = catalog.stage(test.stage()).and_then(|stage| chapters::causes_link(kit, stage));
             table.map(|link| format!("For the usual causes, see {link}\n")).unwrap_or_default()
         }
-        [only] => format!("This usually means: {only}.\n"),
-        several => format!("The usual causes are:\n  - {}\n", several.join("\n  - ")),
+        [only] => format!("A possible cause: {only}.\n"),
+        several => format!("Possible causes:\n  - {}\n", several.join("\n  - ")),
     };
-    // A timeout has no wrong value to start from.
-    let has_value = trace.as_ref().is_some_and(|trace| !trace.updates().is_empty())
-        && diagnosis.is_some_and(|diagnosis| !diagnosis.is_timeout);
     let debugger = match interface {
-        _ if !has_value => String::new(),
+        _ if !failure.leads.has_wrong_value => String::new(),
         Interface::Watch => "Press d, and click a wrong value to see the line that wrote it.\n".into(),
         Interface::Command => {
             format!("In `cargo lab play {}`, click a wrong value to see the line that wrote it.\n", test.id)
@@ -216,7 +212,7 @@ fn select(
     if let Some(own) = own().filter(|_| is_named) {
         return (Some(own), "These hints are about this test's own rule, not about that failure.\n".into());
     }
-    let Some(rule) = &failure.rule else { return (None, String::new()) };
+    let Some(rule) = &failure.rule else { return (own(), String::new()) };
     if let Some((name, levels)) = hints.general(rule) {
         let subject = format!("a {}", name.replace('_', " "));
         return (Some(Topic { subject, levels: levels.clone(), is_task: false }), String::new());
@@ -224,11 +220,14 @@ fn select(
     if let Some(task) = of_task(hints, test).filter(|_| starts_task(catalog, last, test, failure)) {
         return (Some(task), String::new());
     }
-    let Some(teacher) = teacher(catalog, hints, last, test, rule)
-        .filter(|teacher| !(is_timeout && test.is_checkpoint && last.has_passed(&teacher.id)))
-    else {
-        return (own().filter(|_| is_timeout), String::new());
-    };
+    let teacher = teacher(catalog, hints, last, test, rule);
+    // If the rule fails in its own checkpoint too, this one never got to its case.
+    let is_in_setup =
+        failure.leads.is_in_setup || teacher.is_some_and(|teacher| violates(last, teacher, rule));
+    if let Some(own) = own().filter(|_| !is_in_setup) {
+        return (Some(own), String::new());
+    }
+    let Some(teacher) = teacher else { return (None, String::new()) };
     let remark = match last.has_passed(&teacher.id) {
         true => format!(
             "{} teaches this rule. It passes, so look for a case that it does not cover.\n",
@@ -239,7 +238,7 @@ fn select(
     (of_checkpoint(hints, teacher, test), remark)
 }
 
-/// The checkpoint that teaches a rule which `failed` has violated, in its stage or an earlier one. Prefers one that has
+/// The checkpoint that teaches a rule which `failed` has violated, in its stage or a prerequisite. Prefers one that has
 /// violated the rule too, and then the nearest stage.
 fn teacher<'a>(
     catalog: &'a Catalog,
@@ -248,11 +247,16 @@ fn teacher<'a>(
     failed: &Test,
     rule: &str,
 ) -> Option<&'a Test> {
-    let end = catalog.stages.iter().position(|stage| stage.id == failed.stage())?;
-    let tests = catalog.stages[..=end].iter().rev().flat_map(|stage| catalog.tests_of(&stage.id));
-    tests
+    let stages = catalog.stages.iter().rev().filter(|stage| includes(failed.stage(), &stage.id));
+    stages
+        .flat_map(|stage| catalog.tests_of(&stage.id))
         .filter(|test| hints.rules_of(test).is_some_and(|rules| rules.iter().any(|id| id == rule)))
-        .min_by_key(|test| failure(last, test).is_none_or(|failure| failure.rule.as_deref() != Some(rule)))
+        .min_by_key(|test| !violates(last, test, rule))
+}
+
+/// True if `test` violated this rule when it was last graded.
+fn violates(last: &SavedGrades, test: &Test, rule: &str) -> bool {
+    failure(last, test).is_some_and(|failure| failure.rule.as_deref() == Some(rule))
 }
 
 fn of_task(hints: &Hints, test: &Test) -> Option<Topic> {
@@ -311,16 +315,31 @@ mod tests {
         assert!(find(&sample_catalog(), &SavedGrades::default(), "2b::task_9").is_none());
     }
 
+    const TIMER: &str = "2b::refused_votes_keep_timer";
+
     #[test]
-    fn hints_belong_to_the_violated_rule() {
+    fn a_long_test_gets_the_hints_of_the_violated_rule() {
         let of = |id, rule, evidence| subject(id, SavedGrade::violating(rule, evidence));
-        let timer = "2b::refused_votes_keep_timer";
-        assert_eq!(of(timer, "UP_TO_DATE_VOTE", Act).unwrap(), "2b::vote_restriction");
         assert_eq!(of("2b::fault_storm", "ONE_VOTE", Act).unwrap(), "2a::vote_table");
-        assert_eq!(of(timer, "NO_PANIC", Line).unwrap(), "a panic");
-        assert_eq!(of(timer, "CLUSTER_GOES_ON", Line).unwrap(), "a blocked thread");
         assert_eq!(of("2b::backup", "AGREEMENT", Silence), None, "no checkpoint teaches it");
-        assert_eq!(of(timer, "STORED_IS_KEPT", Act), None, "only a later stage teaches it");
+        assert_eq!(of("2b::backup", "STORED_IS_KEPT", Act), None, "only a later stage teaches it");
+    }
+
+    #[test]
+    fn a_checkpoint_gets_its_own_hints_unless_it_failed_in_its_setup() {
+        let of = |rule, evidence| subject(TIMER, SavedGrade::violating(rule, evidence)).unwrap();
+        let mut vote = SavedGrade::violating("UP_TO_DATE_VOTE", Act);
+        assert_eq!(of("UP_TO_DATE_VOTE", Act), TIMER);
+        assert_eq!(of("NO_PANIC", Line), "a panic");
+        assert_eq!(of("CLUSTER_GOES_ON", Line), "a blocked thread");
+
+        let (catalog, mut last) = (sample_catalog(), SavedGrades::default());
+        last.tests.extend([TIMER, "2b::vote_restriction"].map(|id| (id.into(), vote.clone())));
+        let (topic, _) =
+            select(&catalog, hints().unwrap(), &last, Request::Obstacle(catalog.test(TIMER).unwrap()));
+        assert_eq!(topic.unwrap().subject, "2b::vote_restriction", "that rule is broken on its own");
+        vote.leads.is_in_setup = true;
+        assert_eq!(subject(TIMER, vote).unwrap(), "2b::vote_restriction");
     }
 
     #[test]
@@ -328,7 +347,7 @@ mod tests {
         let timeout = ("2b::commit_travels", SavedGrade::violating("SENT_UNTIL_STORED", Silence));
         assert_eq!(subject(timeout.0, timeout.1.clone()).unwrap(), "task 5 of 2B");
         let started = [timeout, ("2b::resends", SavedGrade::default())];
-        assert_eq!(selected("2b", &started).0.unwrap(), "2b::sends_entries");
+        assert_eq!(selected("2b", &started).0.unwrap(), "2b::commit_travels");
     }
 
     #[test]

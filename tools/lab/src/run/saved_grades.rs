@@ -8,7 +8,7 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use labgrading::{Catalog, Class, Evidence, Stage, Test, Unwritten};
-use labtrace::report::{Report, Row, SectionKind};
+use labtrace::report::{Leads, Report, Row, SectionKind};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -62,6 +62,9 @@ pub(crate) struct SavedGrade {
     /// The ID of the violated rule. Missing for a course's own rule, and in files written by older kits.
     #[serde(default)]
     pub(crate) rule: Option<String>,
+    /// What hints can say about the failure. Missing in files written by older kits.
+    #[serde(default)]
+    pub(crate) leads: Leads,
     /// True if the test failed without running. Missing in files written by older kits.
     #[serde(default)]
     pub(crate) is_skipped: bool,
@@ -97,6 +100,7 @@ impl SavedGrade {
             seed: grade.failed_seed(),
             passed: grade.seeds_passed(),
             rule: report.and_then(|report| report.rule.clone()),
+            leads: report.map(|report| report.leads.clone()).unwrap_or_default(),
             is_skipped: grade.run.is_skipped,
             notes: report.filter(|_| is_unwritten).map(after_summary).unwrap_or_default(),
             is_regression: false,

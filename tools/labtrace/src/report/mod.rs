@@ -31,6 +31,29 @@ pub struct Report {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub harm: Option<Harm>,
     pub sections: Vec<Section>,
+    /// Reports do not print these either, and a trace file leaves them out.
+    #[serde(default, skip_serializing_if = "Leads::is_empty")]
+    pub leads: Leads,
+}
+
+/// What hints and screens need to know about a failure, without reading its trace.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Leads {
+    /// The book's usual causes for the rule, except those that the run rules out.
+    pub causes: Vec<String>,
+    /// True if the test failed while it was still preparing its case, for example by electing a leader.
+    pub is_in_setup: bool,
+    /// True if the debugger can follow a wrong value to the line that wrote it.
+    pub has_wrong_value: bool,
+    /// True if the run was too long to explain at once, so that the report has no events or code yet.
+    pub is_brief: bool,
+}
+
+impl Leads {
+    fn is_empty(&self) -> bool {
+        *self == Leads::default()
+    }
 }
 
 /// The harm that a rule prevents.

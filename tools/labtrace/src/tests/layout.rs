@@ -18,6 +18,7 @@ fn report() -> Report {
         Row::Change { text: "log: removed 3@1 .. 17@1, added 3@2 .. 9@2".into(), source: Some(source) };
     let mut report = Report {
         harm: None,
+        leads: Default::default(),
         heading: Some(Heading {
             test: "2b::backup".into(),
             seed: 1,

@@ -48,6 +48,14 @@ rules! {
     ).about(LOGS);
     LEARNER_CATCHES_UP = liveness("a new server becomes a voter only after it has caught up", "thesis 4.2.1")
         .by_action().about(LOGS);
+    LEARNER_WAITS = liveness(
+        "a leader replicates to a learner only once it has committed an entry in its term",
+        "contract of `change_configuration`",
+    ).by_action().about(LOGS);
+    OWN_REMOVAL = liveness(
+        "a server gets its own uncommitted removal only if it then still starts elections",
+        "contract of `change_configuration`",
+    ).by_action().about(LOGS);
     CHANGE_IS_ACCEPTED =
         liveness("a leader accepts a change once it is safe", "contract of `change_configuration`")
             .about(LOGS);

@@ -322,13 +322,15 @@ impl Grader<'_> {
     ) -> Judged {
         let details = RunDetails {
             is_scripted: self.run.scenario.style.is_script(),
+            is_in_setup: recorded.is_in_setup,
+            has_variables: recorded.trace.as_ref().is_some_and(labtrace::Trace::has_updates),
             faults: &recorded.faults,
             warnings: &recorded.warnings,
             analysis: analysis.as_ref(),
             passing_run: passing_run.as_ref(),
         };
         let report = report(self.run.test, recorded.seed, violation, details, suffix);
-        let stored = StoredFailure::new(self.run.test, violation, report.clone(), details);
+        let stored = StoredFailure::new(violation, report.clone(), details);
         Judged { trace: self.trace_of(recorded, suffix, Some(stored)), ..Judged::failed(violation, report) }
     }
 

@@ -2,7 +2,7 @@
 
 use labgrading::{Class, Test};
 use labtrace::analysis::{Analysis, Position, Symptom};
-use labtrace::report::{Heading, Report, Row, Section, SectionKind};
+use labtrace::report::{Heading, Leads, Report, Row, Section, SectionKind};
 use labtrace::{Diagnosis, Verdict, seconds};
 
 use super::kit_panics;
@@ -29,6 +29,10 @@ const LISTED_MAX: usize = 8;
 pub(super) struct RunDetails<'a> {
     /// True if all servers but the first are scripted.
     pub(super) is_scripted: bool,
+    /// See [`Leads::is_in_setup`].
+    pub(super) is_in_setup: bool,
+    /// True if the trace has the changes to watched variables.
+    pub(super) has_variables: bool,
     /// The storm's faults, each with its number.
     pub(super) faults: &'a [(usize, String)],
     /// The tolerated violations that preceded the failure.
@@ -50,12 +54,7 @@ pub(super) struct StoredFailure {
 }
 
 impl StoredFailure {
-    pub(super) fn new(
-        test: &Test,
-        violation: &Violation,
-        report: Report,
-        details: RunDetails<'_>,
-    ) -> StoredFailure {
+    pub(super) fn new(violation: &Violation, mut report: Report, details: RunDetails<'_>) -> StoredFailure {
         let Analysis { events, chain, nodes, focus, .. } = details.analysis.cloned().unwrap_or_default();
         let verdict = Verdict {
             at_us: labtrace::micros(violation.at),
@@ -69,9 +68,7 @@ impl StoredFailure {
                 .passing_run
                 .map(|passing_run| (passing_run.event, passing_run.lines().join("\n"))),
         };
-        let part = violation.details.line.as_deref().map(part_of);
-        let facts = Facts { is_checkpoint: test.is_checkpoint, part, seen: &violation.seen };
-        let causes = violation.rule.usual_causes(test.stage(), facts).into_iter().map(String::from).collect();
+        let Leads { causes, .. } = std::mem::take(&mut report.leads);
         let diagnosis = Diagnosis { nodes, is_timeout: symptom(violation) == Symptom::Timeout, causes };
         StoredFailure { verdict, diagnosis, report, focus }
     }
@@ -96,6 +93,18 @@ pub(super) fn report(
     report
 }
 
+fn leads(test: &Test, violation: &Violation, details: RunDetails<'_>) -> Leads {
+    let part = violation.details.line.as_deref().map(part_of);
+    let facts = Facts { part, seen: &violation.seen };
+    Leads {
+        causes: violation.rule.usual_causes(test.stage(), facts).into_iter().map(String::from).collect(),
+        is_in_setup: details.is_in_setup,
+        // A timeout has no wrong value to start from.
+        has_wrong_value: details.has_variables && symptom(violation) != Symptom::Timeout,
+        is_brief: false,
+    }
+}
+
 /// A report without the commands that replay the run.
 pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: RunDetails<'_>) -> Report {
     let class = violation.rule.class;
@@ -108,6 +117,7 @@ pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: R
         rule: violation.rule.id().map(String::from),
         harm: violation.rule.harm(),
         sections: vec![Section::new(SectionKind::Observed, "", observed)],
+        leads: leads(test, violation, details),
     };
     if matches!(class, Class::NotStarted | Class::KitFault) {
         return report;

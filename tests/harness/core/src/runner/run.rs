@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::mem;
 use std::panic::{self, AssertUnwindSafe};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use labgrading::{Precautions, Scope, Test};
@@ -80,6 +81,8 @@ pub(super) struct SeedRun {
     pub(super) faults: Vec<(usize, String)>,
     /// The rule that the run did not tolerate, although it has an owner.
     pub(super) enforced: Option<Rule>,
+    /// True if the run ended while a [`Context::setup`] was under way.
+    pub(super) is_in_setup: bool,
 }
 
 impl SeedRun {
@@ -101,6 +104,7 @@ impl SeedRun {
             trace: recorded_so_far(),
             faults: Vec::new(),
             enforced: None,
+            is_in_setup: false,
         };
         (ended, violation)
     }
@@ -253,6 +257,7 @@ pub(super) fn simulate(
                 trace,
                 faults,
                 enforced,
+                is_in_setup: outputs.setups.load(Ordering::Relaxed) > 0,
             }
         }
         Err(_) => SeedRun {
@@ -266,6 +271,7 @@ pub(super) fn simulate(
             trace: None,
             faults,
             enforced,
+            is_in_setup: false,
         },
     }
 }

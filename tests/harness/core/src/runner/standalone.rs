@@ -91,12 +91,7 @@ impl Standalone {
             let analysis = run.trace.as_ref().map(|trace| analysis(violation, trace, false));
             let details =
                 RunDetails { analysis: analysis.as_ref(), warnings: &run.warnings, ..RunDetails::default() };
-            StoredFailure::new(
-                &self.test,
-                violation,
-                findings(&self.test, run.seed, violation, details),
-                details,
-            )
+            StoredFailure::new(violation, findings(&self.test, run.seed, violation, details), details)
         });
         Finished {
             hash: run.trace_hash,

@@ -58,6 +58,10 @@ impl Script {
 
     /// Waits until S0, the only server, has won an election by its own vote.
     pub fn elect_alone(&self) {
+        self.context.setup(|| self.win_alone());
+    }
+
+    fn win_alone(&self) {
         let mut state = (0, false);
         let is_leader = self.wait_until(SILENCE_MAX, POLL_INTERVAL, || {
             state = self.get_state();
@@ -73,6 +77,10 @@ impl Script {
 
     /// Like [`Script::elect`], but in a term above `after`.
     pub fn elect_after(&mut self, after: Term) -> Term {
+        self.context.clone().setup(|| self.win_election(after))
+    }
+
+    fn win_election(&mut self, after: Term) -> Term {
         self.grant_votes();
         self.forget();
         let (_, args) = self.wait_for_candidate(after);

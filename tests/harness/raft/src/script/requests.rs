@@ -50,6 +50,10 @@ impl Script {
     /// Like [`Script::append_entries`], for a request that sets up a test, and that matches S0's log. Fails the run if
     /// S0 rejects it, unless S0 has moved to a higher term.
     pub fn replicate(&self, peer: ServerId, args: AppendEntriesArgs) {
+        self.context.setup(|| self.check_stores(peer, args));
+    }
+
+    fn check_stores(&self, peer: ServerId, args: AppendEntriesArgs) {
         let reply = self.append_entries(peer, args.clone());
         if !reply.success && reply.term <= args.term {
             self.fail(

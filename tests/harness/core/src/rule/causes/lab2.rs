@@ -28,9 +28,9 @@ pub(super) const CAUSES: &[Cause] = causes! {
             "the term in a *reply* is ignored";
         GET_STATE_RETURNS, REQUEST_ANSWERED [Blocked]:
             "a lock is held across an RPC or a sleep, or the thread that owns the state makes an RPC; the report shows where each thread is blocked";
-        CLUSTER_GOES_ON [Unrecorded]:
+        CLUSTER_GOES_ON [Blocked]:
             "a thread acquires the same lock twice, or two threads acquire two locks in opposite orders; the report gives the source lines";
-        NO_PANIC [Unrecorded]: "your code panicked at the given line";
+        NO_PANIC: "your code panicked at the given line";
     }
     "2b" {
         CONSISTENCY_CHECK:
@@ -50,7 +50,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         START_TELLS_PLACE: "`start` releases the lock between computing the index and appending";
         ONLY_LEADER_STARTS, ONE_LEADER: "`start` releases the lock between checking the role and appending";
         INDEXES_COUNT_COMMANDS: "indexes start at 0, or a new leader appends a no-op";
-        COMMAND_APPLIED_EVERYWHERE [Unrecorded]:
+        COMMAND_APPLIED_EVERYWHERE:
             "check which servers applied it: if none did, replicas are miscounted; if all but one did, that server's log is never repaired";
         SINGLE_SERVER_COMMITS: "the leader advances its commit index only when a reply arrives";
         SINGLE_SERVER_WINS: "votes are counted only when a reply arrives; fix `2a::single_server` first";
@@ -66,7 +66,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         IDLE_CATCH_UP: "the leader does not backtrack when a heartbeat is rejected";
         IDLE_TRAFFIC, COMMANDS_REACH_FOLLOWER: "a late reply has lowered `next_index`, and a success does not raise it again";
         NO_POLLING: "a loop busy-waits; use a condition variable";
-        NO_PANIC [Unrecorded]: "the leader backtracked below index 1, or indexed past the end of a log";
+        NO_PANIC [IndexPanic]: "the leader backtracked below index 1, or indexed past the end of a log";
     }
     "2c" {
         SAVED_BEFORE_ANSWER: "the vote is persisted too late or not at all";
@@ -86,7 +86,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         BEGINS_AS_FOLLOWER: "the role was restored after the restart";
         SENT_UNTIL_STORED: "a restarted leader does not replicate the entries it persisted before the crash";
         FIGURE_8, COMMITTED_IN_LEADERS_TERM: "the Figure 8 bug, which crashes make more likely; go back to 2B";
-        COMMAND_APPLIED_EVERYWHERE [Unrecorded]: "often the leader backtracks too slowly (2B) for logs that diverge this much";
+        COMMAND_APPLIED_EVERYWHERE: "often the leader backtracks too slowly (2B) for logs that diverge this much";
         SAVES_FOR_CHANGES: "a thread saves every time it wakes up";
     }
     "2d" {
@@ -113,7 +113,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         OLD_LEADER_KEEPS_TIMER: "`install_snapshot` resets the election timer before it checks the term";
         SNAPSHOT_SENT:
             "`next_index` never backtracks into the snapshot, so the follower keeps receiving entries that it cannot match";
-        COMMAND_APPLIED_EVERYWHERE [Unrecorded]:
+        COMMAND_APPLIED_EVERYWHERE:
             "often a follower never catches up; or the log's length is used as its last index";
         SNAPSHOT_WRITTEN_ONCE: "every save rewrites the snapshot; use `save`, which keeps the existing one";
         GET_STATE_RETURNS, REQUEST_ANSWERED [Blocked]:
@@ -124,7 +124,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         READ_COVERS_WRITES:
             "the server is a deposed leader, a new leader, or not a leader at all; or it returned `last_applied`";
         READ_NEEDS_OWN_TERM:
-            "the check from task 2 is missing, or it tests the last log entry instead of the last committed entry";
+            "the check from task 2 is missing, or it tests the last log entry instead of the last committed entry; or a flag for it survives an election; or a single server skips it";
         READ_NEEDS_MAJORITY: "the leader skips the quorum check, or counts itself twice";
         READ_NEEDS_MAJORITY:
             "stale replies are counted, or a read piggybacks on a request that is already in flight";
@@ -137,13 +137,21 @@ pub(super) const CAUSES: &[Cause] = causes! {
     }
     "2f" {
         LATEST_CONFIGURATION:
-            "the server waits for the commit; or a cached configuration was not updated after a truncation, a snapshot or a restart; or the snapshot was loaded with `Persister::snapshot`";
+            "the server waits for the commit; or a cached configuration was not updated after a truncation, a snapshot or a restart; or the snapshot was loaded with `Persister::snapshot`; or a snapshot without a configuration is taken to mean no change";
         VOTES_IGNORE_CONFIGURATION: "`request_vote` consults the configuration";
         MAJORITY_OF_VOTERS:
             "votes from servers that are not voters are counted, or the majority is that of an older configuration";
         VOTERS_SUFFICE:
             "the majority is still computed from `peers.len()`, or the commit index is not advanced after the change is appended";
         ONLY_VOTERS_START_ELECTIONS: "the election timer does not check that this server is a voter";
+        STANDS_WITHOUT_LEADER:
+            "the election timer ends, or is never started, on a server that is not a voter";
+        SAVED_BEFORE_ANSWER, COMMITTED_BY_MAJORITY:
+            "`change_configuration` does not persist its entry";
+        OWN_REMOVAL:
+            "the leader replicates to a server until its removal is committed; or a promoted learner is still recorded as the learner";
+        LEARNER_WAITS:
+            "the learner is recorded before the checks of task 4, or is not cleared in a new term";
         PREVIOUS_CHANGE_COMMITTED:
             "a check from task 4 is missing, or it looks at the last entry instead of the last committed one";
         CHANGE_NEEDS_OWN_TERM: "the leader does not wait for a commit in its own term";
@@ -165,6 +173,8 @@ pub(super) const CAUSES: &[Cause] = causes! {
         CANDIDATES_HEARD: "in an earlier stage: a server that `make` has created is sticky";
         SNAPSHOT_HAS_CONFIGURATION, SNAPSHOT_OMITS_LATER_CHANGES:
             "the latest configuration was attached, or the lookup ignores the previous snapshot or runs after the entries are discarded";
+        SNAPSHOT_HAS_CONFIGURATION:
+            "`send_snapshot` still reads the snapshot with `Persister::snapshot`";
         SNAPSHOT_OF_SERVICE: "the snapshot is delivered to the service without `Configuration::detach`";
     }
 };

@@ -6,15 +6,15 @@ pub(super) const CAUSES: &[Cause] = causes! {
     "3a" {
         READS_WHAT_WAS_WRITTEN:
             "a get was served from memory, or returned a value read before its entry was applied";
-        EXECUTED_ONCE [Checkpoint]:
+        EXECUTED_ONCE:
             "there are no sessions; or the comparison misses an equal or a lower sequence number; or \
              sessions are checked or updated only before `start`";
-        EXECUTED_ONCE [Unrecorded]: "the client retries with a new sequence number";
+        EXECUTED_ONCE: "the client retries with a new sequence number";
         WRITES_STAY:
             "the server replied Ok before the entry was applied, after a timeout, or for another entry at the same index; or two clients share an ID";
         LINEARIZABLE:
             "before task 5: a retried operation was executed twice; after task 5: execution depends on something outside the log";
-        OPERATION_RETURNS, LEADER_ANSWERS [Checkpoint, Blocked]:
+        OPERATION_RETURNS, LEADER_ANSWERS [Blocked]:
             "check the threads in the report: a handler waits without a timeout or is never woken, a handler holds the lock that the apply thread needs, or the apply thread sends to a handler that has given up";
         OPERATION_NEEDS_MAJORITY: "the server replied from memory, or before the entry was applied";
         OPERATION_NEEDS_MAJORITY:
@@ -30,7 +30,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         HANDLER_LETS_GO:
             "the apply thread holds the lock while it sends to a handler, and that handler needs the lock to give up";
         NO_SNAPSHOT_WITHOUT_LIMIT: "`limit` is `None`, and the server treats that as 0 or ignores it";
-        CLUSTER_GOES_ON [Unrecorded]: "a thread acquires the service's lock twice, or holds it across a call into Raft";
+        CLUSTER_GOES_ON [Blocked]: "a thread acquires the service's lock twice, or holds it across a call into Raft";
     }
     "3b" {
         SNAPSHOT_AT_LIMIT:
@@ -46,16 +46,16 @@ pub(super) const CAUSES: &[Cause] = causes! {
             "the snapshot omits the sessions, or they are not restored on both restart and install";
         READS_WHAT_WAS_WRITTEN, WRITES_STAY:
             "a snapshot is not loaded after a restart, or is merged into the old state; or its state and index do not match; or sessions differ between servers";
-        OPERATION_RETURNS [Unrecorded]: "a handler is waiting at an index covered by a snapshot, and is never woken";
+        OPERATION_RETURNS: "a handler is waiting at an index covered by a snapshot, and is never woken";
         NO_HOLE: "a bug in your Raft: see chapter 2D";
         NO_PANIC [DecodePanic]: "you decode an empty snapshot, or decode a different type from the one you encoded";
-        CLUSTER_GOES_ON [Unrecorded]:
+        CLUSTER_GOES_ON [Blocked]:
             "the service's lock and Raft's lock are acquired in inconsistent order: one layer holds its lock while calling the other";
     }
     "3c" {
-        READS_WHAT_WAS_WRITTEN: "`get` does not wait for the read index, or reads the value before waiting";
+        READS_WHAT_WAS_WRITTEN: "`get` does not wait for the read index, or reads the value before waiting, or after its wait has timed out";
         READS_WHAT_WAS_WRITTEN:
-            "the read index is too low, which is easier to diagnose with the [2E](2e-reads.md) tests";
+            "the read index is too low, which is easier to diagnose with the tests of 2E";
         GETS_LEAVE_NO_ENTRY: "`get` does not call `read_index`, or your Raft always returns an error";
         GETS_LEAVE_NO_ENTRY: "a get waits for `last_applied` to equal the read index, but it may already be higher";
         OPERATION_NEEDS_MAJORITY: "a get shares the result of a `read_index` call that was already in progress";

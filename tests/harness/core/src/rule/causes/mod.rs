@@ -26,16 +26,12 @@ fn all() -> impl Iterator<Item = &'static Cause> {
 }
 
 impl Rule {
-    /// The usual causes in `stage` whose conditions hold in a run.
+    /// The usual causes in `stage`, except those that the facts of a run rule out.
     pub(crate) fn usual_causes(self, stage: &str, facts: Facts<'_>) -> Vec<&'static str> {
-        let is_listed =
-            |cause: &&Cause| cause.stage == stage && cause.rules.iter().any(|rule| rule.id == self.id);
-        let rows = Vec::from_iter(all().filter(is_listed));
-        let applies = |cause: &&&Cause| match cause.conditions {
-            [] => facts.is_checkpoint && rows.len() == 1,
-            conditions => conditions.iter().all(|condition| condition.holds(facts)),
-        };
-        rows.iter().filter(applies).map(|cause| cause.text).collect()
+        let rows =
+            all().filter(|cause| cause.stage == stage && cause.rules.iter().any(|rule| rule.id == self.id));
+        let possible = rows.filter(|cause| cause.conditions.iter().all(|condition| condition.holds(facts)));
+        possible.map(|cause| cause.text).collect()
     }
 }
 
@@ -61,27 +57,26 @@ mod tests {
     }
 
     #[test]
-    fn a_cause_needs_its_condition() {
-        let checkpoint = Facts { is_checkpoint: true, part: None, seen: "" };
+    fn a_cause_is_possible_unless_its_condition_is_false() {
+        let nothing = Facts { part: None, seen: "" };
         let malformed = format!("{:?}", labrpc::codec::decode::<u64>(&[]));
         let [overflow, decode] =
             [(Part::Raft, "attempt to subtract with overflow"), (Part::Service, &malformed)]
-                .map(|(part, seen)| Facts { part: Some(part), seen, ..checkpoint });
+                .map(|(part, seen)| Facts { part: Some(part), seen });
         for (rule, stage, facts, expected) in [
-            (rule::NO_PANIC, "2d", overflow, Some("a log index")),
-            (rule::NO_PANIC, "3b", overflow, None),
-            (rule::NO_PANIC, "3b", decode, Some("you decode")),
-            (rule::CLUSTER_GOES_ON, "3b", decode, None),
-            (rule::EXECUTED_ONCE, "3a", checkpoint, Some("there are no sessions")),
-            (rule::EXECUTED_ONCE, "3b", checkpoint, Some("the snapshot omits")),
-            (rule::EXECUTED_ONCE, "4b", Facts { is_checkpoint: false, ..checkpoint }, None),
-            (rule::CONTROLLER_RETURNS, "4c", checkpoint, None),
-            (rule::OPERATION_RETURNS, "3a", checkpoint, None),
-            (rule::safety("a course's own rule about a vote", ""), "2a", checkpoint, None),
+            (rule::NO_PANIC, "2d", overflow, &["a log index"][..]),
+            (rule::NO_PANIC, "2b", decode, &[]),
+            (rule::NO_PANIC, "3b", overflow, &[]),
+            (rule::NO_PANIC, "3b", decode, &["you decode"]),
+            (rule::CLUSTER_GOES_ON, "3b", nothing, &[]),
+            (rule::EXECUTED_ONCE, "3a", nothing, &["there are no sessions", "the client retries"]),
+            (rule::EXECUTED_ONCE, "3b", nothing, &["the snapshot omits"]),
+            (rule::READ_NEEDS_MAJORITY, "2e", nothing, &["the leader skips", "stale replies"]),
+            (rule::safety("a course's own rule about a vote", ""), "2a", nothing, &[]),
         ] {
             let causes = rule.usual_causes(stage, facts);
-            assert_eq!(causes.len(), expected.iter().len(), "{rule} in {stage}: {causes:?}");
-            assert!(expected.is_none_or(|start| causes[0].starts_with(start)), "{causes:?}");
+            assert_eq!(causes.len(), expected.len(), "{rule} in {stage}: {causes:?}");
+            assert!(causes.iter().zip(expected).all(|(cause, start)| cause.starts_with(start)), "{causes:?}");
         }
     }
 }
