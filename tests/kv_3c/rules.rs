@@ -91,7 +91,8 @@ fn overlap_gets(script: &ServiceScript) {
     }
 }
 
-/// S0 has restarted, and its service has not yet received the entries that Raft has committed.
+/// S0 has restarted, and its service has not yet received the entries that Raft has committed. On even seeds, that
+/// lasts longer than a handler waits.
 pub(super) fn waits_until_executed(test: Graded) {
     test.with_service_script(3, None, |script| {
         let term = script.raft.elect();
@@ -104,7 +105,8 @@ pub(super) fn waits_until_executed(test: Graded) {
         script.send(&put_of(3, 1, "other", "c"));
         script.raft.sleep(Duration::from_millis(50));
         let get = script.send(&get_of(2, 1, "k"));
-        script.raft.sleep(Duration::from_millis(20));
+        let is_long = script.raft.world().seed().is_multiple_of(2);
+        script.raft.sleep(if is_long { Duration::from_secs(6) } else { Duration::from_millis(20) });
         script.release_service();
         script.raft.wait_until(Duration::from_secs(5), Duration::from_millis(1), || get.is_over());
         let value = get.answer().and_then(Result::ok);

@@ -35,6 +35,9 @@ pub(super) fn swap_table(test: Graded) {
         check_swap(script, 9, &key, (&value, &similar, "c", &value));
         check_swap(script, 10, &key, (&value, &value, &value, &value));
         check_swap(script, 11, &key, (&value, &value, "c", "c"));
+        // A key that has been emptied is like a missing one.
+        check_swap(script, 12, &key, ("c", "c", "", ""));
+        check_swap(script, 13, &key, ("", "", "d", "d"));
         script.check_deposed(&[
             RequestCase::rejected(swap_of(4, 1, "k", "ab", "c")),
             RequestCase::rejected(swap_of(5, 1, "k", "ab", "ab")),

@@ -5,8 +5,8 @@
 use std::time::Duration;
 
 use harness::{
-    AGREED_WITHIN, EACH_WITHIN, FollowerLog, Graded, NO_ENTRY, READ_CALLS, READ_TIME, RaftRequest, Read,
-    Script, append, command, rule, vote_request,
+    AGREED_WITHIN, Arrived, EACH_WITHIN, FollowerLog, Graded, READ_CALLS, READ_TIME, RaftRequest, Read,
+    Script, append, command, entry_id, rule, vote_request,
 };
 use labraft::AppendEntriesReply;
 
@@ -16,7 +16,7 @@ const LEASES_ARE_OVER: Duration = Duration::from_secs(1);
 /// The number of concurrent reads.
 const MANY: usize = 100;
 
-/// A leader returns its commit index, and any other server returns an error.
+/// A leader returns its commit index, however far its own service lags behind. Any other server returns an error.
 pub(super) fn tells_commit_index(test: Graded) {
     test.with_script(3, |script| {
         let early = script.read_index();
@@ -32,34 +32,69 @@ pub(super) fn tells_commit_index(test: Graded) {
             script.wait_applied(index);
             check_index(script, index);
         }
-        check_uncommitted_entry(script, term, 4);
+        let committed = check_slow_service(script, 4);
+        check_uncommitted_entry(script, term, committed);
     });
 }
 
-/// A new leader has all committed entries, but does not yet know that they are committed.
+/// A new leader has all committed entries, but does not yet know that they are committed. That also holds for a server
+/// that has led before. The seed chooses the size of the cluster.
 pub(super) fn own_term_first(test: Graded) {
-    test.with_script(3, |script| {
-        // S1 was the previous leader. It replicated both entries, and crashed before sending its commit index.
-        script.replicate(1, append(3, 1, NO_ENTRY, &[1, 1], 0));
-        script.answer_appends_truthfully(&[FollowerLog::new(&[1, 1]), FollowerLog::new(&[1, 1])]);
-        script.elect_after(3);
-        for _ in 0..3 {
-            let index = script.read_index();
-            script.expect(
-                rule::READ_NEEDS_OWN_TERM,
-                "S0's `read_index` returns an error, or at least 2: a previous leader committed two entries",
-                index.is_none_or(|index| index >= 2),
-                format_args!(
-                    "S0's `read_index` returned {}, although S0 has committed nothing in its own term",
-                    index.unwrap_or(0)
-                ),
-            );
-            script.sleep(Duration::from_millis(40));
+    test.with_any_script(|script| {
+        if script.servers() == 1 {
+            return restart_alone(script);
         }
-        script.start_as_leader(&command("of its own term"));
-        script.wait_applied(3);
-        check_index(script, 3);
+        let (mut terms, mut term) = (Vec::new(), 0);
+        for _ in 0..2 {
+            // S1 was the previous leader. It replicated two entries, and crashed before sending its commit index.
+            term += 10;
+            let previous = entry_id(terms.len(), terms.last().copied().unwrap_or(0));
+            script.replicate(1, append(term, 1, previous, &[term, term], previous.index));
+            terms.extend([term, term]);
+            script.answer_appends_truthfully(&vec![FollowerLog::new(&terms); script.servers() - 1]);
+            term = script.elect_after(term);
+            check_new_leader(script, terms.len());
+            terms.push(term);
+        }
     });
+}
+
+/// A single server needs no confirmation, but it forgets its commit index in a crash.
+fn restart_alone(script: &mut Script) {
+    lead(script);
+    script.restart();
+    script.elect_alone();
+    check_new_leader(script, 1);
+}
+
+/// Reads from the new leader S0 until it has committed an entry. Earlier leaders have committed up to `committed`.
+fn check_new_leader(script: &Script, committed: usize) {
+    let check = |index: Option<usize>| {
+        script.expect(
+            rule::READ_NEEDS_OWN_TERM,
+            format_args!(
+                "S0's `read_index` returns an error, or at least {committed}: that entry was committed in an earlier term"
+            ),
+            index.is_none_or(|index| index >= committed),
+            format_args!(
+                "S0's `read_index` returned {}, although S0 has committed nothing in its own term",
+                index.unwrap_or(0)
+            ),
+        );
+    };
+    for _ in 0..3 {
+        check(script.read_index());
+        script.sleep(Duration::from_millis(40));
+    }
+    // It is not enough that the log has an entry of this term.
+    (1..script.servers()).for_each(|peer| script.hold_replies(peer));
+    script.start_as_leader(&command("of its own term"));
+    let read = script.begin_read();
+    script.sleep(Duration::from_millis(5));
+    (1..script.servers()).for_each(|peer| script.stop_holding(peer));
+    check(script.wait_read(&read));
+    script.wait_applied(committed + 1);
+    check_index(script, committed + 1);
 }
 
 /// A leader returns an index as long as a majority replies, and no longer. The seed chooses the size of the cluster;
@@ -164,9 +199,37 @@ fn lead(script: &mut Script) -> u64 {
     } else {
         script.elect()
     };
-    script.start_as_leader(&command("c1"));
-    script.wait_applied(1);
+    script.setup(|| {
+        script.start_as_leader(&command("c1"));
+        script.wait_applied(1);
+    });
     term
+}
+
+/// Commits three entries after `last` while S0's service is busy with the first, and reads. Returns the last index.
+fn check_slow_service(script: &mut Script, last: usize) -> usize {
+    const BUSY: Duration = Duration::from_secs(1);
+    let committed = last + 3;
+    script.slow_at(last + 1, BUSY);
+    for _ in last..committed {
+        script.start_as_leader(&command("while the service is busy"));
+        script.sleep(Duration::from_millis(20));
+    }
+    // From then on, a follower's service may have received that entry.
+    let announces = |arrived: &Arrived| matches!(&arrived.request, RaftRequest::Append(args) if args.leader_commit == committed);
+    if let Some(Arrived { peer, .. }) = script.next_request(2 * BUSY, announces) {
+        let index = script.read_index().unwrap_or(committed);
+        script.expect(
+            rule::READ_COVERS_WRITES,
+            format_args!("S0's `read_index` returns {committed}, or an error"),
+            index >= committed,
+            format_args!(
+                "S0's `read_index` returned {index}, but S0 had told S{peer} that entry {committed} is committed"
+            ),
+        );
+    }
+    script.wait_applied(committed);
+    committed
 }
 
 /// Reads while S0's entry after `committed` is not replicated: the peers reject every request that contains or follows

@@ -46,6 +46,9 @@ pub(super) fn finishes_first(test: Graded) {
         store.add_line("3 YYYYYYYY");
         store.take_steps(1);
         store.change(&controller, &[Y, Z]);
+        // What a controller remembers of its last change may be outdated.
+        store.add_line("5 YYYYYYYY");
+        store.change(&controller, &[Y, Z]);
     });
 }
 

@@ -115,6 +115,12 @@ pub(super) fn decides_before_resolving(test: Graded) {
         store.sleep_ms(5_000);
         store.heal();
         _ = store.wait(call);
+        // A Decide whose call fails may have been recorded.
+        store.affect::<DecideArgs>(Leg::Reply, Effect::Lose(1.0));
+        let call = store.begin_transaction(&client, store.appends(&[1, 5]));
+        store.sleep_ms(5_000);
+        store.heal();
+        _ = store.wait(call);
     });
 }
 
@@ -169,6 +175,9 @@ pub(super) fn recovers_undecided(test: Graded) {
         store.leave_in_doubt(&[6, 5]);
         _ = store.transact(&client, vec![get("k1"), store.unique_append("k5"), get("k5")]);
         _ = store.transact(&client, store.appends(&[6]));
+        // One call has to recover the same attempt on two shards.
+        store.leave_in_doubt(&[2, 7]);
+        _ = store.transact(&client, store.appends(&[2, 7]));
     });
 }
 

@@ -6,11 +6,12 @@ use harness::{Graded, NO_ENTRY, Script, append, command, entry_id, rule};
 use labraft::{ApplyMsg, ChangeError, Configuration, Term};
 
 use super::steps::{
-    check_accepts, check_commits, check_configuration, check_needs, check_refuses, check_refuses_now,
-    commit_command, lead_after, only_reply,
+    check_accepts, check_commits, check_configuration, check_needs, check_own_removal, check_refuses,
+    check_refuses_now, commit_command, has_sent_uncommitted, lead_after, only_reply,
 };
 
-/// A leader counts with a new configuration from the moment it appends it, even for that entry itself.
+/// A leader counts with a new configuration from the moment it appends it, even for that entry itself. It persists
+/// the entry like any other, and does not hand it to the server that it removes.
 pub(crate) fn change_takes_effect(test: Graded) {
     test.with_membership_script(5, 0..5, |script| {
         let own = lead_after(script, 0);
@@ -20,6 +21,10 @@ pub(crate) fn change_takes_effect(test: Graded) {
         let entry = check_accepts(script, four);
         check_configuration(script, four, "it has appended the removal of S4, which need not be committed");
         check_needs(script, entry, 2, "the voters are now S0 to S3");
+        // A design that sends it takes the rest of this checkpoint on the other seeds.
+        if has_sent_uncommitted(script, 4, entry) && script.world().seed() % 2 == 1 {
+            return check_own_removal(script, 4, entry);
+        }
         let received = script.applied().pop();
         script.expect(
             rule::START_TELLS_PLACE,
@@ -37,7 +42,18 @@ pub(crate) fn change_takes_effect(test: Graded) {
         check_commits(script, check_accepts(script, Configuration::new(0..3)));
         check_commits(script, check_accepts(script, Configuration::new(0..2)));
         only_reply(script, &[]);
-        check_commits(script, check_accepts(script, Configuration::new([0])));
+        let last = check_accepts(script, Configuration::new([0]));
+        check_commits(script, last);
+        let saved = script.disk().log.len();
+        script.expect_of_save(
+            rule::SAVED_BEFORE_ANSWER,
+            format_args!("S0 persists entry {} before it counts its own replica", last.index),
+            saved >= last.index,
+            format_args!(
+                "S0, the only voter, applied the configuration in entry {}, but the log on its disk ends at entry {saved}",
+                last.index
+            ),
+        );
         check_refuses_now(
             script,
             Configuration::new([]),

@@ -6,19 +6,27 @@ use harness::{AGREED_WITHIN, FollowerLog, Graded, LEARNER_LAG_MAX, NO_ENTRY, Scr
 use labraft::{Configuration, ServerId};
 
 use super::steps::{
-    check_accepts, check_commits, check_needs, check_refuses, check_refuses_now, commit_command, lead_after,
-    only_reply,
+    MOMENT, check_accepts, check_commits, check_needs, check_own_removal, check_refuses, check_refuses_now,
+    commit_command, has_sent_uncommitted, lead_after, only_reply,
 };
 
 /// How long a checkpoint keeps asking for a change that must be refused.
 const ASKING: Duration = Duration::from_secs(1);
 
-/// A learner receives the log, but counts neither for nor against a majority until it has become a voter.
+/// A learner receives the log, but counts neither for nor against a majority until it has become a voter. It gets
+/// nothing new before the leader has committed in its term, or once it is removed again.
 pub(crate) fn catches_up_first(test: Graded) {
     test.with_membership_script(4, 0..3, |script| {
         script.answer_appends_truthfully(&vec![FollowerLog::default(); 3]);
         let four = Configuration::new(0..4);
-        lead_after(script, 0);
+        script.elect();
+        if script.world().seed().is_multiple_of(2) {
+            only_reply(script, &[1, 2]);
+            check_refuses_now(script, four, rule::CHANGE_NEEDS_OWN_TERM, "its log has no entry of its term");
+            check_learner_waits(script, 3, "the request to add S3 came before that, and was refused");
+        } else {
+            script.setup(|| commit_command(script));
+        }
         only_reply(script, &[1]);
         check_stays_learner(script, four, 3);
         // Two of three is still a majority.
@@ -34,6 +42,13 @@ pub(crate) fn catches_up_first(test: Graded) {
         script.hold_replies(3);
         let entry = script.start_as_leader(&command("with a fourth voter"));
         check_needs(script, entry, 3, "there are now four voters");
+
+        script.hold_replies(1);
+        let removal = check_accepts(script, four.without(3));
+        check_needs(script, removal, 1, "S3 is no longer a voter");
+        if has_sent_uncommitted(script, 3, removal) {
+            check_own_removal(script, 3, removal);
+        }
     });
 }
 
@@ -95,9 +110,30 @@ pub(crate) fn abandons_learner(test: Graded) {
         // S5 has acknowledged the log of an earlier term only.
         only_reply(script, &[1, 2]);
         let term = script.lead(1);
-        lead_after(script, term);
+        script.elect_after(term);
+        check_learner_waits(script, 3, "S3 was its learner in an earlier term");
         check_stays_learner(script, three.with(5), 5);
     });
+}
+
+/// Commits the first entry of S0's term with S1 and S2. Checks that `learner` does not get it before that.
+fn check_learner_waits(script: &mut Script, learner: ServerId, why: &str) {
+    [1, 2].into_iter().for_each(|peer| script.hold_replies(peer));
+    let entry = script.start_as_leader(&command("first of its term"));
+    // A leader may send entries only with its heartbeats.
+    script.sleep(6 * MOMENT);
+    let is_early = has_sent_uncommitted(script, learner, entry);
+    script.expect(
+        rule::LEARNER_WAITS,
+        format_args!("S0 sends entry {} only to voters until it is committed", entry.index),
+        !is_early,
+        format_args!(
+            "S0 sent entry {} to S{learner} before it had committed an entry in its term; {why}",
+            entry.index
+        ),
+    );
+    [1, 2].into_iter().for_each(|peer| script.stop_holding(peer));
+    check_commits(script, entry);
 }
 
 /// Gives the learner time to catch up, without another request for the change.

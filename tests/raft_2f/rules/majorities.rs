@@ -99,7 +99,8 @@ pub(crate) fn counts_replicas_of_voters(test: Graded) {
     });
 }
 
-/// A server starts elections only between the entry that adds it and the commit of the entry that removes it.
+/// A server starts elections only between the entry that adds it and the commit of the entry that removes it. It starts
+/// them again when it is added again, with or without a restart in between.
 pub(crate) fn non_voter_waits(test: Graded) {
     test.with_membership_script(4, 1..4, |script| {
         check_waits(script, 0, "it is not in the initial configuration");
@@ -110,6 +111,11 @@ pub(crate) fn non_voter_waits(test: Graded) {
         script.append_entries(2, change(term, 2, entry_id(3, term), Configuration::new(1..4)));
         script.append_entries(2, append(term, 2, entry_id(4, term), &[], 4));
         check_waits(script, term, "entry 4 has removed it, and is committed");
+        if script.world().seed() % 2 == 1 {
+            script.restart();
+        }
+        script.replicate(2, change(term + 10, 2, entry_id(4, term), Configuration::new(0..4)));
+        script.wait_for_candidate(term + 10);
     });
 }
 

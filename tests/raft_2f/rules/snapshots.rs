@@ -1,11 +1,15 @@
 //! Checkpoints on snapshots, which replace configuration entries and must therefore hold the configuration.
 
-use harness::{Graded, NO_ENTRY, Script, append, entry_id, rule, snapshot};
+use harness::{
+    AGREED_WITHIN, Arrived, FollowerLog, Graded, NO_ENTRY, RaftRequest, Script, append, entry_id, rule,
+    snapshot,
+};
 use labraft::{ApplyMsg, Bytes, Configuration, EntryId, Index, InstallSnapshotArgs, Term};
 
 use super::steps::{change, check_accepts, check_configuration, lead_after};
 
-/// A snapshot holds the configuration as of its last entry: not an older one, and not a later one.
+/// A snapshot holds the configuration as of its last entry: not an older one, and not a later one. So does the copy
+/// that a leader sends.
 pub(crate) fn own_snapshot(test: Graded) {
     test.with_membership_script(5, 0..3, |script| {
         let (four, five) = (Configuration::new(0..4), Configuration::new(0..5));
@@ -38,8 +42,12 @@ pub(crate) fn own_snapshot(test: Graded) {
 
         // The only entry of this leader's term is in its snapshot.
         script.snapshot_at(7);
+        let mut logs = vec![FollowerLog::new(&[10, 10, 10, 100, 200, 200]); 3];
+        logs.push(FollowerLog::default());
+        script.answer_appends_truthfully(&logs);
         lead_after(script, 200);
         script.wait_for_cut(7);
+        check_sent(script, five);
         let last = check_accepts(script, four);
 
         // The next change is committed before the service takes its snapshot.
@@ -98,7 +106,23 @@ pub(crate) fn installed_snapshot(test: Graded) {
             three.with(4),
             "entry 7 has been overwritten, so that of entry 6 applies",
         );
+        check_bare_snapshot(script, three);
     });
+}
+
+/// A design that attaches nothing for the initial configuration must read such a snapshot in the same way. A design
+/// that always attaches one never receives such a snapshot.
+fn check_bare_snapshot(script: &mut Script, initial: Configuration) {
+    install(script, 300, entry_id(9, 300), initial);
+    script.snapshot_at(10);
+    script.replicate(2, append(300, 2, entry_id(9, 300), &[300], 10));
+    script.wait_for_cut(10);
+    if script.disk_configuration().is_none() {
+        install(script, 300, entry_id(12, 300), initial.with(3));
+        script.install_snapshot(2, snapshot(300, 2, entry_id(14, 300)));
+        let why = "its new snapshot has none attached, which in its own snapshots stands for the initial one";
+        check_configuration(script, initial, why);
+    }
 }
 
 /// Sends S0 a snapshot up to `last`, with `configuration` attached. Returns the service's part of it.
@@ -109,15 +133,33 @@ fn install(script: &Script, term: Term, last: EntryId, configuration: Configurat
     args.snapshot
 }
 
+/// Checks the configuration in the snapshot that the leader S0 sends to a follower with an empty log.
+fn check_sent(script: &mut Script, expected: Configuration) {
+    let arrived =
+        script.next_request(AGREED_WITHIN, |arrived| matches!(arrived.request, RaftRequest::Snapshot(_)));
+    // Whether it sends one at all is a matter for 2D.
+    let Some(Arrived { request: RaftRequest::Snapshot(args), .. }) = arrived else { return };
+    let (index, sent) = (args.last_included_index, script.sent_configuration());
+    script.expect(
+        rule::SNAPSHOT_HAS_CONFIGURATION,
+        format_args!("the snapshot holds {expected}, the configuration as of entry {index}"),
+        sent == Some(expected),
+        format_args!("S0 sent a snapshot up to entry {index} {}", with(sent)),
+    );
+}
+
+fn with(attached: Option<Configuration>) -> String {
+    attached.map_or("without a configuration".into(), |attached| format!("with {attached}"))
+}
+
 /// Waits until S0 has saved a snapshot up to `index`, and checks its configuration.
 fn check_saved(script: &Script, index: Index, expected: Configuration) {
     script.wait_for_cut(index);
     let saved = script.disk_configuration();
-    let with = saved.map_or("without a configuration".into(), |saved| format!("with {saved}"));
     script.expect(
         rule::SNAPSHOT_HAS_CONFIGURATION,
         format_args!("the snapshot holds {expected}, the configuration as of entry {index}"),
         saved == Some(expected),
-        format_args!("S0 saved a snapshot up to entry {index} {with}"),
+        format_args!("S0 saved a snapshot up to entry {index} {}", with(saved)),
     );
 }

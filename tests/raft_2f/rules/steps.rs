@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use harness::{
-    AGREED_WITHIN, Arrived, RaftRequest, Rule, SCRIPT_POLL, Script, append, command, index_of, rule,
+    AGREED_WITHIN, Arrived, RaftRequest, Rule, SCRIPT_POLL, Script, append, command, entry_id, index_of, rule,
 };
 use labraft::{AppendEntriesArgs, ChangeError, Configuration, EntryId, Index, ServerId, Term};
 
@@ -11,7 +11,7 @@ use labraft::{AppendEntriesArgs, ChangeError, Configuration, EntryId, Index, Ser
 pub(super) const LONG_SILENCE: Duration = Duration::from_secs(3);
 
 /// Several round trips. A leader that checks its quorum does not step down in so short a time.
-const MOMENT: Duration = Duration::from_millis(20);
+pub(super) const MOMENT: Duration = Duration::from_millis(20);
 
 /// An AppendEntries request with one entry, which holds the configuration `new` and follows the entry `previous`. All
 /// earlier entries are committed.
@@ -40,7 +40,7 @@ pub(super) fn check_configuration(script: &Script, expected: Configuration, why:
 /// Elects S0 in a term above `after`, and commits an entry in that term, which it returns.
 pub(super) fn lead_after(script: &mut Script, after: Term) -> EntryId {
     script.elect_after(after);
-    commit_command(script)
+    script.setup(|| commit_command(script))
 }
 
 /// Submits a command, and checks that S0 commits it.
@@ -128,6 +128,33 @@ pub(super) fn check_refuses(script: &Script, new: Configuration, span: Duration,
 /// Like [`check_refuses`], for only a moment.
 pub(super) fn check_refuses_now(script: &Script, new: Configuration, rule: Rule, why: &str) {
     check_refuses(script, new, MOMENT, rule, why);
+}
+
+/// True if S0 has sent `peer` this entry before it was committed, since the script last forgot its requests.
+pub(super) fn has_sent_uncommitted(script: &mut Script, peer: ServerId, entry: EntryId) -> bool {
+    let is_early = |arrived: &Arrived| matches!(&arrived.request, RaftRequest::Append(args) if args.leader_commit < entry.index && !args.entries.is_empty());
+    script
+        .arrived()
+        .iter()
+        .any(|arrived| arrived.peer == peer && carries(arrived, entry) && is_early(arrived))
+}
+
+/// S0 has sent the server `removed` its own uncommitted removal, which is `last` in its log. That is safe only in a design
+/// whose servers then still start elections, so this gives S0 its own removal, and checks that it does.
+pub(super) fn check_own_removal(script: &mut Script, removed: ServerId, last: EntryId) {
+    let (term, others) = (last.term + 10, script.configuration().without(0));
+    script.replicate(1, append(term, 1, last, &[term], last.index + 1));
+    script.replicate(1, change(term, 1, entry_id(last.index + 1, term), others));
+    if script.next_request(2 * LONG_SILENCE, |arrived| arrived.is_candidacy_after(term)).is_none() {
+        script.fail(
+            rule::OWN_REMOVAL,
+            format_args!("S0 does not send entry {} to S{removed} before it is committed", last.index),
+            format_args!(
+                "S0 sent S{removed} its own uncommitted removal, but S0 itself starts no election with such an entry.\n\
+                 If only S{removed} had received it, the others might need a vote that S{removed} would deny."
+            ),
+        );
+    }
 }
 
 fn carries(arrived: &Arrived, entry: EntryId) -> bool {

@@ -143,7 +143,7 @@ impl Programs<'_> {
     }
 
     /// Holds messages between a client and the leader. Those to and from other servers have no effect on the lock.
-    fn hold_messages(&mut self, program: usize, kind: &'static str, leg: Leg) -> LinkRuleId {
+    pub(super) fn hold_messages(&mut self, program: usize, kind: &'static str, leg: Leg) -> LinkRuleId {
         let client = self.node(program);
         let links = match (leg, SystemUnderTest::leader(&self.kv.servers).map(node_of)) {
             (Leg::Request, Some(leader)) => Links::One(client, leader),
@@ -160,7 +160,7 @@ impl Programs<'_> {
     }
 
     /// Removes `rule` once it has held a message. Returns false if it holds none within a lease.
-    fn wait_for_held(&mut self, rule: LinkRuleId) -> bool {
+    pub(super) fn wait_for_held(&mut self, rule: LinkRuleId) -> bool {
         let world = self.kv.servers.world().clone();
         let end = world.now() + self.lease();
         while world.held().is_empty() && world.now() < end {
@@ -170,7 +170,7 @@ impl Programs<'_> {
         !world.held().is_empty()
     }
 
-    fn deliver_held(&mut self, program: usize) {
+    pub(super) fn deliver_held(&mut self, program: usize) {
         if let Some(held) = self.kv.servers.world().held().first() {
             self.all[program].note(format!("has its delayed {} {} delivered", held.kind, name_of(held.leg)));
         }

@@ -6,6 +6,7 @@
 
 mod history;
 mod interruption;
+mod leases;
 mod nemesis;
 mod nonblocking;
 mod program;

@@ -86,6 +86,11 @@ impl Program {
         ClientHandle::make(self.peers()).get(self.name)
     }
 
+    /// Swaps the value of the lock's key, without the student's lock.
+    pub(super) fn swap_stored(&self, expected: &str, new: &str) -> String {
+        ClientHandle::make(self.peers()).swap(self.name, expected, new)
+    }
+
     /// Tells the nemesis that this client is beginning `activity`, if it is waiting for that.
     fn announce(&self, activity: Activity) {
         match self.trigger.take() {

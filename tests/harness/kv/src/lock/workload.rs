@@ -207,7 +207,7 @@ impl Programs<'_> {
     }
 
     /// The number of Swap requests that a client has sent.
-    fn swaps_of(&self, program: usize) -> usize {
+    pub(super) fn swaps_of(&self, program: usize) -> usize {
         self.kv.requests_of(self.clients[program], "Swap")
     }
 

@@ -25,4 +25,9 @@ impl Script {
     pub fn disk_configuration(&self) -> Option<Configuration> {
         Configuration::attached_to(&Disk::simulated(node_of(S0)).read_blob())
     }
+
+    /// The configuration that was attached to the last snapshot that a peer has received from S0.
+    pub fn sent_configuration(&self) -> Option<Configuration> {
+        self.peers.lock().snapshot_configuration
+    }
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 use harness_core::limits::ANSWER_WITHIN;
 use harness_core::node_of;
 use labraft::{
-    AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, InstallSnapshotReply, RequestVoteArgs,
-    RequestVoteReply, ServerId, Term,
+    AppendEntriesArgs, AppendEntriesReply, Configuration, InstallSnapshotArgs, InstallSnapshotReply,
+    RequestVoteArgs, RequestVoteReply, ServerId, Term,
 };
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Handlers, World};
@@ -41,6 +41,8 @@ pub(super) struct Peers {
     pub(super) logs: Option<Arc<Mutex<Vec<FollowerLog>>>>,
     /// By how much the term in a reply to InstallSnapshot exceeds that of the request.
     pub(super) snapshot_terms_ahead: Term,
+    /// What was attached to the last snapshot that arrived.
+    pub(super) snapshot_configuration: Option<Configuration>,
 }
 
 type AnswerVote = dyn Fn(ServerId, &RequestVoteArgs) -> RequestVoteReply + Send;
@@ -51,6 +53,7 @@ impl Default for Peers {
     fn default() -> Peers {
         Peers {
             arrived: Vec::new(),
+            snapshot_configuration: None,
             vote: Box::new(|_, args| RequestVoteReply { term: args.term, vote_granted: false }),
             append: Box::new(|_, args| AppendEntriesReply { term: args.term, success: true, conflict: None }),
             logs: None,
@@ -79,6 +82,7 @@ pub(super) fn start_peer(world: &World, peer: ServerId, peers: &Arc<Mutex<Peers>
             })
             .with(move |args: InstallSnapshotArgs| {
                 let mut peers = snapshots.lock();
+                peers.snapshot_configuration = Configuration::attached_to(&args.snapshot);
                 let request = RaftRequest::of_snapshot(&args);
                 peers.arrived.push(Arrived { at: too.now(), peer, request });
                 if let Some(logs) = peers.logs.as_ref().filter(|_| peers.snapshot_terms_ahead == 0) {
