@@ -1,5 +1,6 @@
 //! `cargo lab test`: grades stages or individual tests.
 
+use std::collections::BTreeSet;
 use std::num::NonZero;
 use std::time::Instant;
 
@@ -7,6 +8,7 @@ use clap::Args;
 use labgrading::{Catalog, Class, SeedRange, Test};
 
 use super::parse::{parse_count, parse_seed};
+use crate::build::Binaries;
 use crate::error::Error;
 use crate::exit::{FAILED, PASSED};
 use crate::kit::{Code, Kit, ungraded};
@@ -120,27 +122,38 @@ pub(super) fn grade_and_save(
     if format == Format::Libtest {
         put(libtest::suite_started(tests.len()));
     }
-    // From the first failure on, results are shown at the end. On a terminal, that failure is also shown early.
-    let mut has_failed = false;
+    // A terminal shows one failure early, and the other results from the first failure on at the end. A file or a pipe
+    // has no progress line, so it gets each verdict in turn.
+    let is_piped = terminal::size().is_none();
+    let (mut has_failed, mut verdicts) = (false, show::Verdicts::default());
     let tell = |grade: &Grade| {
         has_failed |= is_reportable(grade);
         match format {
+            Format::Text(_) if is_piped => put(verdicts.line(grade, terminal::width())),
             Format::Text(_) if !has_failed && grade.class().is_none() => put(show::grade_line(grade)),
             Format::Libtest => put(libtest::test(grade)),
             _ => {}
         }
     };
     let on_early_failure = |grade: &Grade| {
-        if matches!(format, Format::Text(_)) && terminal::can_rewrite() {
+        if matches!(format, Format::Text(_)) && !is_piped && terminal::can_rewrite() {
             put(show::early_failure(grade, terminal::width()));
         }
     };
-    let grades =
-        runner::all_with_early_failures(tests, &binaries, seeds, max_parallel, tell, on_early_failure)?;
+    // Text shows only a few reports, so the others need not be worked out.
+    let first_pass =
+        if matches!(format, Format::Text(_)) { binaries.with_quick_reports() } else { binaries.clone() };
+    let mut grades =
+        runner::all_with_early_failures(tests, &first_pass, seeds, max_parallel, tell, on_early_failure)?;
     let mut latest = if code.is_students() { saved_grades::read(kit)? } else { SavedGrades::default() };
     latest.add(&binaries, &grades);
     let chosen = choose(catalog, &latest, tests.iter().copied());
-    let results = |reports| show::results(catalog, &grades, chosen, code, terminal::width(), reports);
+    if let Format::Text(reports) = format {
+        complete_reports(&mut grades, &binaries, chosen, reports, max_parallel)?;
+    }
+    let rest =
+        if is_piped && format != Format::Libtest { show::results_after_verdicts } else { show::results };
+    let results = |reports| rest(catalog, &grades, chosen, code, terminal::width(), reports);
     match format {
         Format::Text(reports) => put(results(reports)),
         Format::Json => put(format_args!("{}\n", show::json(&grades, code))),
@@ -163,6 +176,29 @@ pub(super) fn grade_and_save(
     // This comes last, so that it does not scroll out of view.
     ungraded::warn(kit);
     verdict(&grades)
+}
+
+/// Works out the full reports of the tests that will be shown. That can change their causes, and so which are shown.
+fn complete_reports(
+    grades: &mut Grades,
+    binaries: &Binaries,
+    chosen: Option<&Test>,
+    reports: Reports,
+    max_parallel: Option<NonZero<usize>>,
+) -> Result<(), Error> {
+    let mut tried = BTreeSet::new();
+    loop {
+        let shown = show::reported(grades, chosen, reports).into_iter().filter(|grade| grade.is_brief());
+        let untried = shown.map(|grade| grade.test.id.clone()).filter(|id| tried.insert(id.clone()));
+        let due = Vec::from_iter(untried.take(runner::workers(max_parallel)));
+        if due.is_empty() {
+            return Ok(());
+        }
+        runner::explain(
+            grades.0.iter_mut().filter(|grade| due.contains(&grade.test.id)).collect(),
+            binaries,
+        )?;
+    }
 }
 
 /// The exit code, which is 0 for full points. Tests that cannot check the code do not count, as in the score.

@@ -76,6 +76,11 @@ impl Binaries {
         self.with_variable("LAB_VERDICT_ONLY", "1")
     }
 
+    /// Returns the binaries, configured to give only a brief report where the full one would take seconds.
+    pub(crate) fn with_quick_reports(&self) -> Binaries {
+        self.with_variable("LAB_QUICK_REPORTS", "1")
+    }
+
     /// What a test's report lacks because of how these were built.
     pub(crate) fn limitations(&self, test: &Test) -> Vec<String> {
         let packages = up_to_lab(test.lab()).into_iter().map(|lab| &lab.package);

@@ -37,6 +37,11 @@ impl Grade {
         self.run.report()
     }
 
+    /// True if the test has failed, and must run again for its full report.
+    pub(crate) fn is_brief(&self) -> bool {
+        self.run.report.as_ref().is_some_and(|report| report.leads.is_brief)
+    }
+
     /// The class of the failure; `None` if the test passed.
     pub fn class(&self) -> Option<Class> {
         self.failure().map(|failure| failure.class)

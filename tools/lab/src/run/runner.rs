@@ -34,7 +34,6 @@ pub fn all(
 }
 
 /// Like [`all`], but also passes a failure to `on_early_failure` if other tests are still running a second later.
-/// It runs one test per core at a time, but no more than `max_parallel`.
 pub(crate) fn all_with_early_failures(
     tests: &[&Test],
     binaries: &Binaries,
@@ -44,8 +43,7 @@ pub(crate) fn all_with_early_failures(
     on_early_failure: impl FnMut(&Grade),
 ) -> Result<Grades, Error> {
     let tally = Tally::new(tests.iter().map(|test| seeds(test).count()).sum());
-    let cores = thread::available_parallelism().map_or(1, NonZero::get);
-    let workers = max_parallel.map_or(cores, |limit| cores.min(limit.get())).min(tests.len());
+    let workers = workers(max_parallel).min(tests.len());
     let queue = Mutex::new(Queue::new(tests));
     let hung = Hung::default();
     let (sender, receiver) = mpsc::channel();
@@ -93,6 +91,39 @@ pub(crate) fn all_with_early_failures(
         drop(sender);
         let early = EarlyFailure { failure: None, due: Instant::now(), told: None, tell: on_early_failure };
         collect(tests.len(), &receiver, &hung, &tally.progress, &mut tell, early)
+    })
+}
+
+/// The number of tests that run at a time: one per core, but no more than `max_parallel`.
+pub(crate) fn workers(max_parallel: Option<NonZero<usize>>) -> usize {
+    let cores = thread::available_parallelism().map_or(1, NonZero::get);
+    max_parallel.map_or(cores, |limit| cores.min(limit.get()))
+}
+
+/// Replaces the brief reports of `grades` with full ones, by running their failing seeds again.
+///
+/// # Errors
+///
+/// If a test cannot be run, or if the user interrupts it.
+pub(crate) fn explain(grades: Vec<&mut Grade>, binaries: &Binaries) -> Result<(), Error> {
+    let names = Vec::from_iter(grades.iter().map(|grade| &*grade.test.id)).join(", ");
+    let _progress = Progress::new(format!("recording the failure of {names}"));
+    let rerun = |grade: &mut Grade| {
+        let Some(seed) = grade.failed_seed() else { return Ok(()) };
+        // Code that is not deterministic may pass this time. Its verdict stands.
+        if let Some(Grade { mut run, .. }) =
+            failure_of(&grade.test, binaries, SeedRange { first: seed, last: seed })?
+        {
+            (grade.run.outcome, grade.run.report) = (run.outcome, run.report);
+            if let Some((brief, full)) = grade.run.seeds.last_mut().zip(run.seeds.pop()) {
+                *brief = full;
+            }
+        }
+        Ok(())
+    };
+    thread::scope(|scope| {
+        let threads = Vec::from_iter(grades.into_iter().map(|grade| scope.spawn(|| rerun(grade))));
+        threads.into_iter().try_for_each(|thread| thread.join().expect("a rerun does not panic"))
     })
 }
 

@@ -2,7 +2,7 @@
 //! and the score.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use labgrading::{Catalog, Class, FailureReport, SeedRange, Test};
@@ -65,11 +65,60 @@ pub(crate) fn results(
     width: usize,
     reports: Reports,
 ) -> String {
+    let causes = causes(grades, grades.reportable(chosen));
+    let rows = causes.iter().map(|cause| cause.line(width, reports == Reports::One));
+    passed_after_failure(grades)
+        + &String::from_iter(rows)
+        + &conclusion(catalog, grades, chosen, code, width, reports)
+}
+
+/// Like [`results`], if every pass and failure has already had its [`Verdicts::line`].
+pub(crate) fn results_after_verdicts(
+    catalog: &Catalog,
+    grades: &Grades,
+    chosen: Option<&Test>,
+    code: Code,
+    width: usize,
+    reports: Reports,
+) -> String {
+    let others = causes(grades, None).into_iter().filter(|cause| !cause.has_report());
+    String::from_iter(others.map(|cause| cause.line(width, false)))
+        + &conclusion(catalog, grades, chosen, code, width, reports)
+}
+
+/// Formats each verdict in turn, for a file or a pipe.
+#[derive(Default)]
+pub(crate) struct Verdicts {
+    /// The first test that failed for each cause.
+    causes: BTreeMap<String, String>,
+}
+
+impl Verdicts {
+    /// A failure is described only once for each cause. Empty for a test that is not started or not checked.
+    pub(crate) fn line(&mut self, grade: &Grade, width: usize) -> String {
+        let Some(failure) = grade.failure() else { return grade_line(grade) };
+        if !is_reportable(grade) {
+            return String::new();
+        }
+        let first = self.causes.entry(failure.cause.clone()).or_insert_with(|| grade.test.id.clone());
+        let summary = if *first == grade.test.id { failure.summary.clone() } else { format!("like {first}") };
+        let failure = FailureReport { summary, ..failure.clone() };
+        Cause { grades: vec![(grade, &failure)], chosen: None }.line(width, false)
+    }
+}
+
+/// The warnings, the reports and the score.
+fn conclusion(
+    catalog: &Catalog,
+    grades: &Grades,
+    chosen: Option<&Test>,
+    code: Code,
+    width: usize,
+    reports: Reports,
+) -> String {
     let chosen = grades.reportable(chosen);
     let causes = causes(grades, chosen);
-    let mut text = passed_after_failure(grades);
-    text.extend(causes.iter().map(|cause| cause.line(width, reports == Reports::One)));
-    text.push_str(&warnings::of_tests(catalog, grades, width));
+    let mut text = warnings::of_tests(catalog, grades, width);
     let reported: Vec<&Cause<'_>> = causes.iter().filter(|cause| cause.has_report()).collect();
     let search = stage_to_search(grades).map(|stage| {
         format!("\nTo look for a shorter failing run: cargo lab search {stage}{}\n", code.suffix)
@@ -97,10 +146,7 @@ pub(crate) fn results(
             + &painted(STRONG, score)
             + "\n";
     }
-    let count = if reports == Reports::All { reported.len() } else { REPORTS_SHOWN };
-    let mut shown: Vec<&Cause<'_>> = reported.iter().copied().take(count).collect();
-    let costliest = (0..reported.len()).min_by_key(|&place| Reverse(reported[place].cost()));
-    shown.extend(costliest.filter(|&place| place >= count).map(|place| reported[place]));
+    let shown = in_full(&reported, reports);
     for cause in &shown {
         text.push_str(&format!("\n{}", report_of(cause.first().0, width)));
     }
@@ -113,6 +159,25 @@ pub(crate) fn results(
         ));
     }
     text + &search + &points(catalog, grades) + &fitted(&notes, width)
+}
+
+/// The causes whose reports are printed, unless there is room for only one.
+fn in_full<'a, 'b>(reported: &[&'a Cause<'b>], reports: Reports) -> Vec<&'a Cause<'b>> {
+    let count = if reports == Reports::All { reported.len() } else { REPORTS_SHOWN };
+    let costliest = (0..reported.len()).min_by_key(|&place| Reverse(reported[place].cost()));
+    let first = reported.iter().copied().take(count);
+    first.chain(costliest.filter(|&place| place >= count).map(|place| reported[place])).collect()
+}
+
+/// The tests whose reports [`results`] prints.
+pub(crate) fn reported<'a>(grades: &'a Grades, chosen: Option<&Test>, reports: Reports) -> Vec<&'a Grade> {
+    let chosen = grades.reportable(chosen);
+    if reports == Reports::One {
+        return Vec::from_iter(chosen);
+    }
+    let causes = causes(grades, chosen);
+    let reported = Vec::from_iter(causes.iter().filter(|cause| cause.has_report()));
+    in_full(&reported, reports).into_iter().map(|cause| cause.first().0).collect()
 }
 
 pub(super) fn report_of(grade: &Grade, width: usize) -> String {

@@ -20,7 +20,9 @@ pub mod xml;
 mod screens;
 
 pub(crate) use self::fields::fields;
-pub(crate) use self::grades::{Reports, changes, early_failure, results};
+pub(crate) use self::grades::{
+    Reports, Verdicts, changes, early_failure, reported, results, results_after_verdicts,
+};
 pub use self::grades::{grade_line, telling};
 pub use self::json::tests_json;
 pub(crate) use self::json::whole as json;

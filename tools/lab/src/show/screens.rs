@@ -94,6 +94,16 @@ fn grades(catalog: &Catalog) -> Grades {
 }
 
 #[test]
+fn a_pipe_gets_each_verdict_in_turn() {
+    let (catalog, mut verdicts) = (sample_catalog(), super::Verdicts::default());
+    let grades = grades(&catalog);
+    let lines = String::from_iter(grades.0.iter().map(|grade| verdicts.line(grade, WIDTH)));
+    let rest =
+        super::results_after_verdicts(&catalog, &grades, None, Code::STUDENT, WIDTH, super::Reports::Few);
+    check("screen-piped", &(lines + &rest));
+}
+
+#[test]
 fn the_results_of_a_stage() {
     let catalog = sample_catalog();
     let grades = grades(&catalog);

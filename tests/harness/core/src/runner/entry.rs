@@ -28,6 +28,9 @@ const REQUEST_ON_STDIN: &str = "LAB_ORDER_ON_STDIN";
 /// Set by commands that run many failing tests and do not need their reports.
 const VERDICT_ONLY: &str = "LAB_VERDICT_ONLY";
 
+/// Set by commands that show few reports, and run a test again if they need its report in full.
+const QUICK_REPORTS: &str = "LAB_QUICK_REPORTS";
+
 /// The seeds of a test that is run directly.
 const DEFAULT_SEEDS: SeedRange = SeedRange { first: 1, last: 3 };
 
@@ -191,6 +194,7 @@ fn answer(run: RunSpec<'_>, request: &RunRequest, source: &str) {
     let traces = match request.trace {
         true => Traces::All,
         false if std::env::var_os(VERDICT_ONLY).is_some() => Traces::VerdictOnly,
+        false if std::env::var_os(QUICK_REPORTS).is_some() => Traces::QuickFailures,
         false => Traces::Failures,
     };
     let replay_suffix = format!("{}{}", keep_option(request.keep.as_deref()), request.replay_suffix);

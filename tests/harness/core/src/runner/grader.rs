@@ -27,12 +27,17 @@ const REPEAT_EVERY: u64 = 100;
 /// How many times a run is repeated in search of a divergence or a failure.
 const TRIES: usize = 5;
 
+/// Explaining a run takes up to sixty times as long as the run itself. Beyond this many steps, that is over a second.
+const QUICK_STEPS_MAX: u64 = 40_000;
+
 /// The runs whose traces are reported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Traces {
     /// No traces; in addition, failures are neither shrunk nor explained.
     VerdictOnly,
     None,
+    /// Like `Failures`, but a long run gets only its verdict, and a [brief](labtrace::report::Leads::is_brief) report.
+    QuickFailures,
     /// Only the trace of a failing run.
     Failures,
     All,
@@ -122,6 +127,13 @@ impl Grader<'_> {
                 }
                 Err(violation) if is_recorded => self.failed(&seed_run, violation, self.replay_suffix),
                 Err(violation) if self.traces == Traces::VerdictOnly => self.verdict(&seed_run, violation),
+                Err(violation)
+                    if self.traces == Traces::QuickFailures && seed_run.steps > QUICK_STEPS_MAX =>
+                {
+                    let mut judged = self.verdict(&seed_run, violation);
+                    judged.report.iter_mut().for_each(|report| report.leads.is_brief = true);
+                    judged
+                }
                 Err(violation) => self.explain(&seed_run, violation),
             };
             let trace = trace.or_else(|| {
@@ -337,7 +349,9 @@ impl Grader<'_> {
     /// The trace of a recorded run, if traces were requested.
     fn trace_of(self, recorded: &SeedRun, suffix: &str, failure: Option<StoredFailure>) -> Option<TraceFile> {
         match self.traces {
-            Traces::Failures | Traces::All => recorded.trace_file(self.run.test, suffix, failure),
+            Traces::QuickFailures | Traces::Failures | Traces::All => {
+                recorded.trace_file(self.run.test, suffix, failure)
+            }
             Traces::VerdictOnly | Traces::None => None,
         }
     }
