@@ -30,6 +30,8 @@ pub(crate) struct WatchScreen<'a> {
     /// Warnings about real clocks, threads and locks.
     pub(crate) warnings: Vec<String>,
     pub(crate) changes: Changes,
+    /// The optional stages that the student can start now, each with a digit.
+    pub(crate) offers: Vec<&'a Stage>,
     /// One line above a report.
     pub(crate) banner: Option<String>,
     pub(crate) body: WatchBody,
@@ -52,7 +54,13 @@ impl WatchScreen<'_> {
         let has_task =
             matches!(self.body, WatchBody::Guidance(_)) && self.task.is_some() && self.focus.is_some();
         let book = if has_task { "\n\nPress b to read this part of the book." } else { "" };
-        fitted(&warnings, width) + self.body_text(width).trim_end() + book
+        let offer =
+            |(key, stage): (u8, &&Stage)| format!("\n  {key}  {} {}", stage.id.to_uppercase(), stage.title);
+        let offers = match String::from_iter((1..=9).zip(&self.offers).map(offer)) {
+            list if list.is_empty() => list,
+            list => format!("\n\nTo start an optional stage, press its number:{list}"),
+        };
+        fitted(&warnings, width) + self.body_text(width).trim_end() + book + &offers
     }
 
     fn body_text(&self, width: usize) -> String {
@@ -103,8 +111,11 @@ pub(crate) fn watched(screen: &WatchScreen<'_>) -> String {
     let facts = String::from_iter(
         [screen.regression(), screen.waiting()].into_iter().flatten().map(|fact| fact + "\n"),
     );
+    let offers = String::from_iter(screen.offers.iter().map(|Stage { id, title, .. }| {
+        format!("\n      cargo lab watch {id} starts an optional stage: {title}")
+    }));
     format!(
-        "{heading}\n{facts}{}{}\n{}\n\nPress q to quit. Saving a file reruns the tests.\n",
+        "{heading}\n{facts}{}{}\n{}{offers}\n\nPress q to quit. Saving a file reruns the tests.\n",
         watch_warnings(&screen.warnings),
         changes(&screen.changes, CHANGES_SHOWN, usize::MAX),
         screen.body_text(usize::MAX).trim_end(),

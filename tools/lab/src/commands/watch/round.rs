@@ -18,6 +18,8 @@ pub(super) struct Round<'a> {
     catalog: &'a Catalog,
     kit: &'a Kit,
     tests: Vec<&'a Test>,
+    /// True if failures get their full reports, however long that takes.
+    is_in_full: bool,
     /// The student's modules that the tests are built from.
     modules: BTreeSet<&'static str>,
     /// The files at the start of the round.
@@ -29,10 +31,11 @@ impl<'a> Round<'a> {
         catalog: &'a Catalog,
         kit: &'a Kit,
         tests: Vec<&'a Test>,
+        is_in_full: bool,
         files: Snapshot,
     ) -> Round<'a> {
         let modules = tests.iter().flat_map(|test| Code::STUDENT.students_modules(test.lab())).collect();
-        Round { catalog, kit, tests, modules, files }
+        Round { catalog, kit, tests, is_in_full, modules, files }
     }
 
     /// Publishes the warnings, and then the compiler's errors or the grades. A cancelled round just stops.
@@ -58,6 +61,7 @@ impl<'a> Round<'a> {
     fn grade(&self, errors: &mut String, publish: &dyn Fn(Update)) -> Result<(), Error> {
         publish(Update::Warnings(self.warnings()?));
         let binaries = build::stages(self.catalog, self.kit, &self.tests, Code::STUDENT, Some(errors))?;
+        let binaries = if self.is_in_full { binaries } else { binaries.with_quick_reports() };
         publish(Update::Built);
         let seeds = |test: &Test| SeedRange { first: 1, last: test.seeds };
         // Checkpoints are ranked against each other, so they are published together. A long test is news on its own.

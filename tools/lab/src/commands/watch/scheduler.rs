@@ -83,7 +83,8 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
         let tests = if self.running.is_none() { guide.next_batch() } else { Vec::new() };
         if !tests.is_empty() {
             interrupt::clear_cancellation();
-            let round = Round::new(self.catalog, self.kit, tests, self.poller.current().clone());
+            let is_in_full = guide.test_to_explain().is_some_and(|test| test.id == tests[0].id);
+            let round = Round::new(self.catalog, self.kit, tests, is_in_full, self.poller.current().clone());
             let reporter = Reporter(self.queue.clone());
             self.running = Some(guide.version().clone());
             self.thread = Some(self.scope.spawn(move || round.run(&|update| reporter.publish(update))));

@@ -19,7 +19,6 @@ use crate::show::dashboard::{self, Dashboard};
 use crate::show::{WatchBody, WatchScreen};
 use crate::terminal::{self, Size};
 
-const KEYS: &str = "h hint  t task  d debug  s search  b book  l list";
 const SEARCH_PURPOSE: &str =
     "The search looks for a short run that fails. It can miss a bug that a test has found.\n\n";
 const LIST_KEYS: &str = "up/down test  left/right stage  Enter choose  Esc back  q quit";
@@ -92,7 +91,13 @@ impl<'a> Session<'a> {
             publish_focus(self.kit, &self.screen);
         }
         // A hint is about the result that it was asked for.
-        let is_new = before.body != self.screen.body || before.is_outdated != self.screen.is_outdated;
+        let is_same = match (&before.body, &self.screen.body) {
+            (WatchBody::Report(brief), WatchBody::Report(full)) if brief.leads.is_brief => {
+                brief.heading == full.heading
+            }
+            (before, now) => before == now,
+        };
+        let is_new = !is_same || before.is_outdated != self.screen.is_outdated;
         if is_new && matches!(self.pane, Pane::Main | Pane::Text(_)) {
             self.show(Pane::Main);
         }
@@ -136,6 +141,12 @@ impl<'a> Session<'a> {
             _ if lines != 0 => self.scroll = self.scroll.saturating_add_signed(lines),
             (_, KeyCode::Esc | KeyCode::Enter) => self.show(Pane::Main),
             (_, KeyCode::Char('n')) => self.choose(None),
+            (Pane::Main, KeyCode::Char(digit @ '1'..='9')) => {
+                if let Some(stage) = self.screen.offers.get(digit as usize - '1' as usize) {
+                    self.guide.start(stage);
+                    self.refresh();
+                }
+            }
             (_, KeyCode::Char(key)) => {
                 if let Some(pane) = self.position().and_then(|test| self.pane_for(key, test).transpose()) {
                     self.show(pane.unwrap_or_else(|error| Pane::Text(error.to_string())));
@@ -175,14 +186,14 @@ impl<'a> Session<'a> {
             'l' => Pane::List(self.screen.regressions.first().unwrap_or(&test)),
             'd' if has_report => self.start("play", &test.id)?,
             'd' => Pane::Text("There is no failing run to debug.".into()),
-            's' if self.screen.focus.is_some() && !has_report => {
-                Pane::Text(format!("{} has not failed, so there is nothing to search for yet.", test.id))
-            }
-            's' if SEARCH_STAGES.contains(&test.stage()) => self.start("search", test.stage())?,
-            's' => Pane::Text(format!(
+            's' if !SEARCH_STAGES.contains(&test.stage()) => Pane::Text(format!(
                 "The search covers only these stages: {}.",
                 SEARCH_STAGES.join(", ").to_uppercase()
             )),
+            's' if self.screen.focus.is_some() && !has_report => {
+                Pane::Text(format!("{} has not failed, so there is nothing to search for yet.", test.id))
+            }
+            's' => self.start("search", test.stage())?,
             _ => return Ok(None),
         }))
     }
@@ -236,10 +247,17 @@ impl<'a> Session<'a> {
         Ok(Pane::Job(command))
     }
 
+    /// The keys that can work in the stage on the screen.
+    fn keys(&self) -> String {
+        let can_search = self.position().is_some_and(|test| SEARCH_STAGES.contains(&test.stage()));
+        let search = if can_search { "  s search" } else { "" };
+        let course = if self.guide.has_left_course() { "  n course" } else { "" };
+        format!("h hint  t task  d debug{search}  b book  l list{course}  q quit")
+    }
+
     /// The whole screen. `progress` says what the grader is doing, unless it is idle.
     pub(super) fn frame(&mut self, size: Size, progress: Option<&str>) -> String {
-        let course = if self.guide.follows_course() { "" } else { "  n course" };
-        let main_keys = format!("{KEYS}{course}  q quit");
+        let main_keys = self.keys();
         let (mut stage, mut keys) = (self.screen.stage, format!("Esc back  {main_keys}"));
         self.height = dashboard::pane_height(size);
         let text = match self.pane {

@@ -1,7 +1,8 @@
 //! The student's next step: the stage to work on, the test to look at (`choice.rs`), and what to say about it
-//! (`wording.rs`).
+//! (`wording.rs`), or about a finished stage and what follows it (`milestones.rs`).
 
 mod choice;
+mod milestones;
 #[cfg(test)]
 mod tests;
 mod version;
@@ -15,6 +16,7 @@ pub(crate) use self::choice::{
 };
 pub(crate) use self::version::Version;
 use crate::error::Error;
+use crate::kit::prerequisites::builds_on;
 use crate::kit::{Code, Kit, answers};
 use crate::run::saved_grades::{SavedGrade, SavedGrades, read_note, write_note};
 
@@ -111,6 +113,17 @@ impl<'a> Work<'a> {
                 && self.last.of_stage(&stage.id).any(stops)
                 && open_tests(self.catalog, self.last, other).next().is_some()
         })
+    }
+
+    /// The optional stages that are not written yet, although all that they build on is.
+    pub(crate) fn open_stages(&self) -> Vec<&'a Stage> {
+        let is_left = |stage: &&Stage| {
+            !self.is_given(stage)
+                && self.catalog.tests_of(&stage.id).any(|test| !self.last.has_ever_passed(&test.id))
+        };
+        let left = Vec::from_iter(self.catalog.stages.iter().filter(is_left));
+        let is_open = |stage: &&Stage| !left.iter().any(|other| builds_on(&stage.id, &other.id));
+        left.iter().copied().filter(|stage| stage.is_further).filter(is_open).collect()
     }
 
     /// True for a stage that the student need not implement. A stage shipped with the kit qualifies only while none

@@ -121,7 +121,7 @@ fn results_from_older_code_complete_nothing() {
     grades.tests.insert("2a::re_election".into(), last(None, ""));
     // A test that is no longer in the catalogue can never be graded again.
     grades.tests.insert("2a::removed".into(), old);
-    assert!(work(&catalog, &grades, "").describe("").starts_with("Every stage is complete."));
+    assert!(work(&catalog, &grades, "").describe("").starts_with("Every required stage is complete."));
 }
 
 #[test]

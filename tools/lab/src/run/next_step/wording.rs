@@ -2,15 +2,11 @@
 
 use std::fmt::Write as _;
 
-use labgrading::{Class, Stage, Test};
+use labgrading::{Class, Test};
 
-use super::{Work, open_tests, teaches};
+use super::{Work, teaches};
 use crate::kit::todos::Todo;
 use crate::run::saved_grades::SavedGrade;
-use crate::run::scenario::SEARCH_STAGES;
-
-/// The number of seeds needed to expose most rare failures.
-const MANY_SEEDS: u64 = 1000;
 
 impl Work<'_> {
     /// Describes the next step. `suffix` is appended to commands, to select code that is not graded by default.
@@ -22,7 +18,7 @@ impl Work<'_> {
     pub(crate) fn describe_after(&self, shown: Option<&Test>, suffix: &str) -> String {
         let mut text = self.completion(suffix);
         let (Some(stage), Some(chosen)) = (self.stage(), self.test()) else {
-            return text + &self.finished(suffix);
+            return text + &self.finished(suffix) + &self.optional_stages(suffix);
         };
         let test = shown.filter(|test| test.stage() == stage.id).unwrap_or(chosen);
         let mut put = |line: &str| writeln!(text, "{line}").expect("writing to a String cannot fail");
@@ -70,7 +66,11 @@ impl Work<'_> {
     /// What `watch` says about a test that has no report.
     pub(crate) fn guidance(&self, test: &Test) -> String {
         let state = match self.blocking_todo(test) {
-            Some((location, task)) => format!("Replace the `todo!` at {location}\n      {task}"),
+            Some((location, task)) if self.version.todos.iter().any(|todo| todo.text == task) => {
+                format!("Replace the `todo!` at {location}\n      {task}")
+            }
+            // The skeletons have no `todo!` for a method with a default body.
+            Some((location, task)) => format!("Write this in {location}\n      {task}"),
             None => "It has not run on your current code yet.".into(),
         };
         let notes = self.notes(test).join("\n");
@@ -98,57 +98,6 @@ impl Work<'_> {
     fn notes(&self, test: &Test) -> &[String] {
         let last = self.last.tests.get(&test.id).filter(|last| self.is_fresh(test.lab(), last));
         last.map_or(&[], |last| &last.notes)
-    }
-
-    /// Describes the next step when no tests remain. The work is complete only if the current files have passed.
-    fn finished(&self, suffix: &str) -> String {
-        let stages = || self.catalog.stages.iter().filter(|stage| !self.is_given(stage));
-        let old: Vec<&str> = stages().filter(|stage| self.is_old(stage)).map(|stage| &*stage.id).collect();
-        if !old.is_empty() {
-            return format!(
-                "Every stage has passed, but some only before your last edit.\n\
-                 Next: cargo lab test {}{suffix}\n",
-                old.join(" ")
-            );
-        }
-        let optional = stages().find(|stage| !self.last.counts(stage)).map(|Stage { id, title, .. }| {
-            format!("      cargo lab test {id}{suffix} starts an optional stage: {title}\n")
-        });
-        format!(
-            "Every stage is complete.\n\
-             Next: cargo lab test --seeds 1000{suffix} looks for rare failures\n      \
-             cargo lab submit packs your work for submission\n{}",
-            optional.unwrap_or_default()
-        )
-    }
-
-    /// Announces the stage that has just been completed, with its score and follow-up steps. Empty if there is none.
-    pub(crate) fn completion(&self, suffix: &str) -> String {
-        let is_complete = |stage: &&Stage| {
-            open_tests(self.catalog, self.last, stage).next().is_none()
-                && !self.is_old(stage)
-                && !self.is_given(stage)
-        };
-        let Some(stage) = self.completed.filter(is_complete) else { return String::new() };
-        let (id, upper) = (&stage.id, stage.id.to_uppercase());
-        let judged = self.catalog.tests_of(id).filter(|test| self.last.is_judged(&test.id));
-        let points: u32 = judged.map(|test| test.points).sum();
-        let mut text = format!(
-            "{upper} is complete, with {points} of {points} points. Commit it:\n      \
-             git add . && git commit -m \"{upper}\"\n"
-        );
-        if self.has_answers {
-            text.push_str(&format!("Compare it with the model solution:\n      cargo lab answer {id}\n"));
-        }
-        if SEARCH_STAGES.contains(&id.as_str()) && stage.lab() == "2" {
-            text.push_str(&format!("Watch your cluster in a browser:\n      cargo lab play{suffix}\n"));
-        }
-        if self.last.of_stage(id).any(|last| last.passed < MANY_SEEDS) {
-            text.push_str(&format!(
-                "Look for rare failures:\n      cargo lab test {id} --seeds {MANY_SEEDS}{suffix}\n"
-            ));
-        }
-        text
     }
 
     /// The `todo!` that blocks a test: the one it reached, or else the first of its stage, preferably in the stage's

@@ -63,6 +63,8 @@ pub(super) struct Guide<'a> {
     selected: Vec<&'a Test>,
     /// The test that was chosen from the list, until it passes.
     chosen: Option<&'a Test>,
+    /// The optional stage that the student has started from an offer, until it is written.
+    started: Option<&'a Stage>,
     version: Version,
     /// The latest grade of each test, on any version.
     saved: SavedGrades,
@@ -79,13 +81,14 @@ pub(super) struct Guide<'a> {
 
 impl<'a> Guide<'a> {
     pub(super) fn new(catalog: &'a Catalog, selected: Vec<&'a Test>, answers: BTreeSet<String>) -> Guide<'a> {
-        let (chosen, version, saved, reports, shown, error, news) = Default::default();
+        let (chosen, started, version, saved, reports, shown, error, news) = Default::default();
         let (stage, is_stage_new) = (&catalog.stages[0], false);
         Guide {
             catalog,
             answers,
             selected,
             chosen,
+            started,
             version,
             saved,
             reports,
@@ -132,6 +135,17 @@ impl<'a> Guide<'a> {
 
     /// Works on this test, or else follows the course again.
     pub(super) fn choose(&mut self, test: Option<&'a Test>) {
+        self.started.take_if(|_| test.is_none());
+        self.turn_to(test);
+    }
+
+    /// Follows the course from this optional stage on.
+    pub(super) fn start(&mut self, stage: &'a Stage) {
+        self.started = Some(stage);
+        self.turn_to(None);
+    }
+
+    fn turn_to(&mut self, test: Option<&'a Test>) {
         if test.is_none_or(|test| !self.is_in_scope(test)) {
             self.selected = test.iter().flat_map(|test| self.catalog.tests_of(test.stage())).collect();
             // The error may be in a lab that these tests do not need.
@@ -181,9 +195,11 @@ impl<'a> Guide<'a> {
             false => Some(SavedGrade { source: String::new(), ..grade.clone() }),
         });
         let selected = self.selected.iter().find(|test| best.is_open(&test.id)).or(self.selected.last());
-        let id = selected.map(|test| test.stage());
+        self.started = self.started.filter(|stage| !self.has_been_written(stage));
+        let id = selected.map(|test| test.stage()).or(self.started.map(|stage| &*stage.id));
         let id = id.or_else(|| Some(&Work::new(self.catalog, &best, self.version.clone()).stage()?.id));
-        let last = || self.catalog.stages.iter().rfind(|stage| best.counts(stage));
+        let last =
+            || self.news.completed.or_else(|| self.catalog.stages.iter().rfind(|stage| best.counts(stage)));
         self.stage = id.and_then(|id| self.catalog.stage(id)).or_else(last).unwrap_or(self.stage);
         self.is_stage_new = !self.has_been_written(self.stage);
     }
@@ -292,5 +308,11 @@ impl<'a> Guide<'a> {
 
     pub(super) fn follows_course(&self) -> bool {
         self.selected.is_empty() && self.chosen.is_none()
+    }
+
+    /// True if following the course again would lead to another test.
+    pub(super) fn has_left_course(&self) -> bool {
+        let is_due = |stage: &Stage| !stage.is_further && !self.has_been_written(stage);
+        !self.follows_course() || (self.started.is_some() && self.catalog.stages.iter().any(is_due))
     }
 }

@@ -28,7 +28,7 @@ impl Code {
 
     fn version(&self) -> Version {
         Version {
-            sources: ["2", "3"].map(|lab| (lab.into(), vec![self.hash()])).into(),
+            sources: ["2", "3", "4"].map(|lab| (lab.into(), vec![self.hash()])).into(),
             ..Version::default()
         }
     }
@@ -103,6 +103,81 @@ fn a_fix_is_confirmed_at_once_and_checkpoints_run_before_long_tests() {
     assert!(guide.text().starts_with("2b::sends_entries now passes. The other tests are running."));
     assert_eq!(guide.finish(&fixed), ["2b checkpoints", "2a checkpoints", "2a long"]);
     assert_eq!(guide.screen().awaited_task, Some(6));
+}
+
+#[test]
+fn a_finished_stage_offers_those_that_it_opens() {
+    let catalog = sample_catalog();
+    let offers =
+        |guide: &Guide<'_>| Vec::from_iter(guide.screen().offers.iter().map(|stage| stage.id.clone()));
+    let mut guide = Guide::at(&catalog, &code(("2d", 2), &[]));
+    assert_eq!(offers(&guide), [""; 0]);
+    let raft = code(("2d", 3), &[]);
+    guide.edit(&raft).finish(&raft);
+    assert_eq!((&*guide.stage.id, offers(&guide)), ("3a", vec!["2e".into()]));
+
+    guide.start(catalog.stage("2e").unwrap());
+    assert!(guide.text().starts_with("Next: 2e::tells_commit_index"), "{}", guide.text());
+    assert_eq!((guide.finish(&raft), guide.has_left_course()), (vec!["2e checkpoints".into()], true));
+    guide.choose(None);
+    assert_eq!((&*guide.stage.id, guide.has_left_course()), ("3a", false));
+}
+
+#[test]
+fn the_course_leads_from_the_core_to_a_summary() {
+    let (catalog, core, all) = (sample_catalog(), code(("3b", 3), &[]), code(("4c", 9), &[]));
+    let mut guide = Guide::at(&catalog, &code(("3b", 2), &[]));
+    guide.edit(&core).finish(&core);
+    let text = guide.text();
+    assert!(
+        text.starts_with("3B is complete") && text.contains("lab cluster") && text.contains("lab quiz"),
+        "{text}"
+    );
+    assert!(
+        text.ends_with("  1  2E linearizable reads\n  2  3D compare-and-swap\n  3  4A sharding"),
+        "{text}"
+    );
+    guide.edit(&all).finish(&all);
+    let mut taken = Vec::new();
+    while let Some(&stage) = guide.screen().offers.last() {
+        guide.start(stage);
+        guide.finish(&all);
+        taken.push(&*stage.id);
+    }
+    assert_eq!(taken.join(" "), "4a 4b 4c 3d 3e 2e 3c");
+    let text = guide.text();
+    assert!(text.starts_with("Every stage is complete. You have finished the course:"), "{text}");
+    assert!(text.contains(" points  2A 2B 2C 2D 2E\n") && text.contains("cargo lab experiment"), "{text}");
+}
+
+#[test]
+fn later_labs_wait_for_the_long_tests_of_the_current_stage() {
+    let (catalog, before) = (sample_catalog(), code(("3b", 3), &["2e::reads_share"]));
+    let mut guide = Guide::at(&catalog, &before);
+    guide.start(catalog.stage("2e").unwrap());
+    guide.finish(&before);
+    let after = code(("3b", 3), &[]);
+    let batches = guide.edit(&after).finish(&after);
+    let place = |name: &str| batches.iter().position(|batch| batch == name).unwrap();
+    assert!(
+        ["2a checkpoints", "2e::read_after_write", "3b checkpoints"].map(place).is_sorted(),
+        "{batches:?}"
+    );
+}
+
+#[test]
+fn only_the_brief_report_on_the_screen_is_worked_out() {
+    let (catalog, broken) = (sample_catalog(), code(("2b", 5), &["2b::sends_entries", "2b::resends"]));
+    let mut guide = Guide::at(&catalog, &code(("2b", 4), &[]));
+    guide.edit(&broken).step(&broken);
+    let mut results =
+        Vec::from_iter(catalog.tests_of("2b").filter(|test| test.is_checkpoint).map(|test| broken.run(test)));
+    results.iter_mut().for_each(|result| result.grade.leads.is_brief = result.report.is_some());
+    guide.update(&broken.version(), Update::Graded(results));
+    assert!(guide.text().starts_with("This run is long."), "{}", guide.text());
+    assert_eq!(guide.test_to_explain().unwrap().id, "2b::sends_entries");
+    assert_eq!(guide.finish(&broken), ["2b::sends_entries", "2a checkpoints", "2a long"]);
+    assert!(!guide.text().contains("This run is long."));
 }
 
 #[test]

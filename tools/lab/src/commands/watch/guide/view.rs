@@ -1,8 +1,9 @@
 //! Turns the guide's state into the content of the screen.
 
-use labgrading::Test;
+use labgrading::{Stage, Test};
 
 use super::Guide;
+use crate::kit::prerequisites::builds_on;
 use crate::run::next_step::{Work, is_general, is_task_started};
 use crate::show::{WatchBody, WatchScreen, and_more};
 
@@ -25,6 +26,7 @@ impl<'a> Guide<'a> {
             .sort_by_key(|test| [focus, best].map(|first| first.is_none_or(|first| first.id != test.id)));
         let has_long_tests = self.scope(&self.stage.id).any(|test| !test.is_checkpoint);
         WatchScreen {
+            offers: if matches!(body, WatchBody::Guidance(_)) { self.offers() } else { Vec::new() },
             stage: self.stage,
             task: self.task(),
             focus,
@@ -45,9 +47,22 @@ impl<'a> Guide<'a> {
         Work::new(self.catalog, &self.saved, self.version.clone()).after(self.news.completed, has_answers)
     }
 
+    /// The optional stages to offer. While another stage is under way, only those that a completion has just opened.
+    fn offers(&self) -> Vec<&'a Stage> {
+        let open = self.work().open_stages().into_iter().filter(|stage| stage.id != self.stage.id);
+        let is_due = |stage: &&Stage| match self.news.completed {
+            Some(done) => self.focus().is_none() || builds_on(&stage.id, &done.id),
+            None => self.focus().is_none() && self.next_batch().is_empty(),
+        };
+        open.filter(is_due).filter_map(|stage| self.catalog.stage(&stage.id)).collect()
+    }
+
     /// The line above the report of `test`, which says how that failure relates to the last edit.
     fn banner(&self, test: &Test) -> Option<String> {
         let grade = self.result(test)?;
+        if grade.leads.is_brief {
+            return Some("This run is long. Its code and events will appear here in a few seconds.".into());
+        }
         if let Some(stage) = self.news.completed {
             let (done, next) = (stage.id.to_uppercase(), test.stage().to_uppercase());
             return Some(format!("{done} is complete; commit it. The failure below is in {next}."));
@@ -80,7 +95,8 @@ impl<'a> Guide<'a> {
             (_, Some(fixed)) => format!("{} now passes.\n\n", fixed.id),
             (None, None) => String::new(),
         };
-        let is_first_run = self.saved.tests.is_empty();
+        let is_first_run = self.saved.tests.is_empty()
+            || self.started.is_some_and(|stage| self.saved.of_stage(&stage.id).next().is_none());
         let step = match self
             .focus()
             .filter(|_| self.shown.is_some() || self.chosen.is_some() || is_first_run)
@@ -92,10 +108,11 @@ impl<'a> Guide<'a> {
             }
             _ if is_running && !news.is_empty() => String::new(),
             _ if is_running => "The tests are running.".into(),
+            _ if self.selected.is_empty() && work.stage().is_none() => work.finished(""),
             _ if self.selected.is_empty() => work.after(None, false).describe(""),
             _ => "The selected tests pass. Press n to continue with the course.".into(),
         };
-        news + &step
+        (news + &step).trim_start().into()
     }
 
     /// Names the stage's failures that no `todo!` explains, but whose tasks have not been started.

@@ -1,0 +1,118 @@
+//! What to say after a stage, and at the end of the course.
+
+use labgrading::{Stage, Test};
+
+use super::{Work, open_tests};
+use crate::kit::prerequisites::END_OF_CORE;
+use crate::run::scenario::SEARCH_STAGES;
+
+/// The number of seeds needed to expose most rare failures.
+const MANY_SEEDS: u64 = 1000;
+
+impl Work<'_> {
+    /// Announces the stage that has just been completed, with its score and follow-up steps. Empty if there is none,
+    /// or if the summary of the course takes its place.
+    pub(crate) fn completion(&self, suffix: &str) -> String {
+        let is_news =
+            |stage: &&Stage| self.is_complete(stage) && !self.is_given(stage) && !self.is_course_complete();
+        let Some(stage) = self.completed.filter(is_news) else { return String::new() };
+        let (id, upper, points) =
+            (&stage.id, stage.id.to_uppercase(), self.points(|test| test.stage() == stage.id));
+        let mut text = format!(
+            "{upper} is complete, with {points} of {points} points. Commit it:\n      \
+             git add . && git commit -m \"{upper}\"\n"
+        );
+        if self.has_answers {
+            text += &format!("Compare it with the model solution:\n      cargo lab answer {id}\n");
+        }
+        if SEARCH_STAGES.contains(&id.as_str()) && stage.lab() == "2" {
+            text += &format!("Watch your cluster in a browser:\n      cargo lab play{suffix}\n");
+        }
+        if self.last.of_stage(id).any(|last| last.passed < MANY_SEEDS) {
+            text +=
+                &format!("Look for rare failures:\n      cargo lab test {id} --seeds {MANY_SEEDS}{suffix}\n");
+        }
+        if id == END_OF_CORE {
+            text += "Run your store as a real cluster, or take a quiz on your code:\n";
+            text += &format!("      cargo lab cluster{suffix}\n      cargo lab quiz\n");
+        }
+        text
+    }
+
+    /// Describes the next step when no tests remain. The work is complete only if the current files have passed.
+    pub(crate) fn finished(&self, suffix: &str) -> String {
+        let old =
+            Vec::from_iter(self.own_stages().filter(|stage| self.is_old(stage)).map(|stage| &*stage.id));
+        if !old.is_empty() {
+            return format!(
+                "Every stage has passed, but some only before your last edit.\n\
+                 Next: cargo lab test {}{suffix}\n",
+                old.join(" ")
+            );
+        }
+        if self.is_course_complete() {
+            return self.summary(suffix);
+        }
+        format!(
+            "Every required stage is complete.\n\
+             Next: cargo lab test --seeds {MANY_SEEDS}{suffix} looks for rare failures\n      \
+             cargo lab submit packs your work for submission\n"
+        )
+    }
+
+    /// The commands that start the optional stages which are open, unless a finished stage must be graded again first.
+    pub(super) fn optional_stages(&self, suffix: &str) -> String {
+        if self.own_stages().any(|stage| self.is_old(stage)) {
+            return String::new();
+        }
+        let line = |Stage { id, title, .. }: &Stage| {
+            format!("      cargo lab test {id}{suffix} starts an optional stage: {title}\n")
+        };
+        self.open_stages().into_iter().map(line).collect()
+    }
+
+    /// The end of the course: the points in each lab, and what is left to try.
+    fn summary(&self, suffix: &str) -> String {
+        let mut text = String::from("Every stage is complete. You have finished the course:\n");
+        let width = self.catalog.labs.iter().map(|lab| lab.title.chars().count()).max().unwrap_or(0);
+        for lab in &self.catalog.labs {
+            let stages = Vec::from_iter(self.own_stages().filter(|stage| stage.lab() == lab.id));
+            if !stages.is_empty() {
+                let names = Vec::from_iter(stages.iter().map(|stage| stage.id.to_uppercase())).join(" ");
+                let points = self.points(|test| stages.iter().any(|stage| stage.id == test.stage()));
+                text +=
+                    &format!("      lab {}  {:<width$}  {points:>3} points  {names}\n", lab.id, lab.title);
+            }
+        }
+        text += "Commit your work. Then:\n      cargo lab submit packs it for submission\n";
+        if let Some(Stage { id, .. }) = self.own_stages().last() {
+            text +=
+                &format!("      cargo lab test {id} --seeds {MANY_SEEDS}{suffix} looks for rare failures\n");
+        }
+        if self.own_stages().any(|stage| stage.id == END_OF_CORE) {
+            text += &format!("      cargo lab cluster{suffix} runs your store as a real cluster\n");
+            text += "      cargo lab quiz asks what a small change to your code would break\n";
+        }
+        text + "      cargo lab experiment tries Paxos, ZAB, caches, overload and locks\n"
+    }
+
+    /// The stages that are the student's to write.
+    fn own_stages(&self) -> impl Iterator<Item = &Stage> {
+        self.catalog.stages.iter().filter(|stage| !self.is_given(stage))
+    }
+
+    /// True if the current files have passed all of the stage's tests.
+    fn is_complete(&self, stage: &Stage) -> bool {
+        open_tests(self.catalog, self.last, stage).next().is_none() && !self.is_old(stage)
+    }
+
+    fn is_course_complete(&self) -> bool {
+        self.own_stages().all(|stage| self.is_complete(stage))
+    }
+
+    /// The points of those tests that apply to the student's servers.
+    fn points(&self, is_meant: impl Fn(&Test) -> bool) -> u32 {
+        let tests = self.catalog.tests.iter().filter(|test| is_meant(test) && self.last.is_judged(&test.id));
+        tests.map(|test| test.points).sum()
+    }
+}
