@@ -31,6 +31,7 @@ pub(super) struct RunDetails<'a> {
     pub(super) is_scripted: bool,
     /// See [`Leads::is_in_setup`].
     pub(super) is_in_setup: bool,
+    pub(super) is_self_deadlock: bool,
     /// True if the trace has the changes to watched variables.
     pub(super) has_variables: bool,
     /// The storm's faults, each with its number.
@@ -95,7 +96,7 @@ pub(super) fn report(
 
 fn leads(test: &Test, violation: &Violation, details: RunDetails<'_>) -> Leads {
     let part = violation.details.line.as_deref().map(part_of);
-    let facts = Facts { part, seen: &violation.seen };
+    let facts = Facts { part, is_self_deadlock: details.is_self_deadlock, seen: &violation.seen };
     Leads {
         causes: violation.rule.usual_causes(test.stage(), facts).into_iter().map(String::from).collect(),
         is_in_setup: details.is_in_setup,

@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use super::kit_panics;
 use super::report::StoredFailure;
 use super::scenario::Scenario;
-use super::simulator_failure::{violation_of, violation_of_limit, violation_of_run};
+use super::simulator_failure::{is_self_deadlock, violation_of, violation_of_limit, violation_of_run};
 use super::unwritten::not_started;
 use crate::context::{Context, Outputs};
 use crate::fault_selection::FaultSelection;
@@ -83,6 +83,8 @@ pub(super) struct SeedRun {
     pub(super) enforced: Option<Rule>,
     /// True if the run ended while a [`Context::setup`] was under way.
     pub(super) is_in_setup: bool,
+    /// True if the run ended because a thread waited for a lock that it held itself.
+    pub(super) is_self_deadlock: bool,
 }
 
 impl SeedRun {
@@ -105,6 +107,7 @@ impl SeedRun {
             faults: Vec::new(),
             enforced: None,
             is_in_setup: false,
+            is_self_deadlock: false,
         };
         (ended, violation)
     }
@@ -224,6 +227,7 @@ pub(super) fn simulate(
     let mut trace = outputs.take_trace();
     match report {
         Ok((Report { outcome, trace_hash, virtual_time, steps, nodes, .. }, diagnostics)) => {
+            let is_self_deadlock = outcome.as_ref().is_err_and(is_self_deadlock);
             let outcome = outcome.map(|()| metrics).map_err(|failure| {
                 let violation = found.unwrap_or_else(|| violation_of_run(&failure, &diagnostics, &nodes));
                 not_started(&violation, &failure, &diagnostics.panics, &outputs.waiting.lock())
@@ -258,6 +262,7 @@ pub(super) fn simulate(
                 faults,
                 enforced,
                 is_in_setup: outputs.setups.load(Ordering::Relaxed) > 0,
+                is_self_deadlock,
             }
         }
         Err(_) => SeedRun {
@@ -272,6 +277,7 @@ pub(super) fn simulate(
             faults,
             enforced,
             is_in_setup: false,
+            is_self_deadlock: false,
         },
     }
 }

@@ -47,6 +47,10 @@ pub(super) fn violation_of(failure: &Failure, node: Option<NodeId>) -> Violation
     Violation { at: failure.at, ..violation }
 }
 
+pub(super) fn is_self_deadlock(failure: &Failure) -> bool {
+    matches!(&failure.cause, Cause::Deadlock { cycle: true, waiting } if waiting.len() == 1)
+}
+
 /// The violation for a run that `failure` has ended at one of its limits. `node` is that of the running thread.
 pub(super) fn violation_of_limit(failure: &Failure, overrun: &Overrun, node: Option<NodeId>) -> Violation {
     let (rule, expected, node, line) = match overrun {

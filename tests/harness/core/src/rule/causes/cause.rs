@@ -14,6 +14,10 @@ pub(super) struct Cause {
 pub(super) enum Condition {
     /// The report names a line at which a thread is blocked.
     Blocked,
+    /// A thread waits for a lock that it holds itself.
+    SelfDeadlock,
+    /// The failure is anything but that.
+    NoSelfDeadlock,
     /// Raft panicked on an index or a subtraction.
     IndexPanic,
     /// The service panicked on an error from `decode`.
@@ -25,15 +29,18 @@ pub(super) enum Condition {
 pub(crate) struct Facts<'a> {
     /// The owner of the line that the report blames.
     pub(crate) part: Option<Part>,
+    pub(crate) is_self_deadlock: bool,
     /// The observed behaviour, which includes the message of a panic. `unwrap` keeps only the text of an error.
     pub(crate) seen: &'a str,
 }
 
 impl Condition {
-    pub(super) fn holds(&self, Facts { part, seen }: Facts<'_>) -> bool {
+    pub(super) fn holds(&self, Facts { part, is_self_deadlock, seen }: Facts<'_>) -> bool {
         const INDEX_ERRORS: [&str; 3] = ["out of bounds", "out of range", "subtract with overflow"];
         match self {
             Condition::Blocked => part.is_some(),
+            Condition::SelfDeadlock => is_self_deadlock,
+            Condition::NoSelfDeadlock => !is_self_deadlock,
             Condition::IndexPanic => {
                 part == Some(Part::Raft) && INDEX_ERRORS.iter().any(|error| seen.contains(error))
             }

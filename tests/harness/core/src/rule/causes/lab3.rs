@@ -49,7 +49,9 @@ pub(super) const CAUSES: &[Cause] = causes! {
         OPERATION_RETURNS: "a handler is waiting at an index covered by a snapshot, and is never woken";
         NO_HOLE: "a bug in your Raft: see chapter 2D";
         NO_PANIC [DecodePanic]: "you decode an empty snapshot, or decode a different type from the one you encoded";
-        CLUSTER_GOES_ON [Blocked]:
+        CLUSTER_GOES_ON [SelfDeadlock]:
+            "`make_snapshot_if_due` acquires the service's lock, which its caller still holds";
+        CLUSTER_GOES_ON [Blocked, NoSelfDeadlock]:
             "the service's lock and Raft's lock are acquired in inconsistent order: one layer holds its lock while calling the other";
     }
     "3c" {

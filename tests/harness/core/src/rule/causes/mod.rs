@@ -58,17 +58,24 @@ mod tests {
 
     #[test]
     fn a_cause_is_possible_unless_its_condition_is_false() {
-        let nothing = Facts { part: None, seen: "" };
+        let nothing = Facts { part: None, is_self_deadlock: false, seen: "" };
         let malformed = format!("{:?}", labrpc::codec::decode::<u64>(&[]));
         let [overflow, decode] =
             [(Part::Raft, "attempt to subtract with overflow"), (Part::Service, &malformed)]
-                .map(|(part, seen)| Facts { part: Some(part), seen });
+                .map(|(part, seen)| Facts { part: Some(part), seen, ..nothing });
         for (rule, stage, facts, expected) in [
             (rule::NO_PANIC, "2d", overflow, &["a log index"][..]),
             (rule::NO_PANIC, "2b", decode, &[]),
             (rule::NO_PANIC, "3b", overflow, &[]),
             (rule::NO_PANIC, "3b", decode, &["you decode"]),
             (rule::CLUSTER_GOES_ON, "3b", nothing, &[]),
+            (rule::CLUSTER_GOES_ON, "3b", decode, &["the service's lock and Raft's"]),
+            (
+                rule::CLUSTER_GOES_ON,
+                "3b",
+                Facts { is_self_deadlock: true, ..decode },
+                &["`make_snapshot_if_due`"],
+            ),
             (rule::EXECUTED_ONCE, "3a", nothing, &["there are no sessions", "the client retries"]),
             (rule::EXECUTED_ONCE, "3b", nothing, &["the snapshot omits"]),
             (rule::READ_NEEDS_MAJORITY, "2e", nothing, &["the leader skips", "stale replies"]),
