@@ -5,12 +5,16 @@ use std::path::Path;
 
 use lab::Error;
 use lab::kit::Kit;
+use lab::kit::answers::Model;
 use labgrading::{Catalog, Test};
 use labworktree::{below, readable};
 
 use super::hints::HintPages;
 use super::recordings;
 use super::student::Student;
+
+/// The model solution, relative to the reference. A chapter counts only its required stages.
+const MODEL: &str = "../answers";
 
 /// The files that define the constants a chapter may refer to.
 const LIMITS: [&str; 5] = [
@@ -112,7 +116,13 @@ impl<'a> Sources<'a> {
                 if file.is_dir() || except.is_some_and(|name| file.ends_with(name)) {
                     continue;
                 }
-                let text = fs::read_to_string(&file).map_err(|error| Error::file("read", &file, &error))?;
+                let mut text =
+                    fs::read_to_string(&file).map_err(|error| Error::file("read", &file, &error))?;
+                if path.starts_with(MODEL) {
+                    let model = Model::parse(&text)
+                        .map_err(|why| Error::Usage(format!("{}: {why}", file.display())))?;
+                    text = model.after_core().unwrap_or_default();
+                }
                 let is_code = |line: &&str| !line.trim().is_empty() && !line.trim_start().starts_with("//");
                 lines += text.lines().filter(is_code).count();
             }

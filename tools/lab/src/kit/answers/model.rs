@@ -122,8 +122,12 @@ impl Model {
         versions.collect()
     }
 
-    /// The code of a learner who has finished the core, and `stage` with its prerequisites. `None` if they have not
-    /// written anything in this file.
+    /// The code of a learner who has finished the core. `None` if they have not written anything in this file.
+    pub fn after_core(&self) -> Option<String> {
+        self.after_core_and(END_OF_CORE)
+    }
+
+    /// Like [`Model::after_core`], once they have also finished `stage` with its prerequisites.
     pub fn after_core_and(&self, stage: &str) -> Option<String> {
         self.written(|task| includes(END_OF_CORE, &task.stage) || includes(stage, &task.stage))
     }
