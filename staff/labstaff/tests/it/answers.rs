@@ -8,12 +8,12 @@ use std::sync::LazyLock;
 use lab::kit::answers::{ARCHIVE, Model};
 use lab::kit::pristine::ORIGINAL;
 use labgrading::Catalog;
+use serde_json::{Map, json};
 
 use crate::support::{hand_in, lab_in, listing, path, read, workspace};
 use crate::updates::expect;
 
 const RAFT: &str = "labraft/src/raft.rs";
-const FILES: [&str; 3] = [RAFT, "labkv/src/server.rs", "labkv/src/client.rs"];
 
 /// The contents of the files in a folder, by their paths in it.
 type Contents = Vec<(String, Vec<u8>)>;
@@ -40,6 +40,11 @@ fn kit(files: &Contents) -> tempfile::TempDir {
         lab::os::disk::write(&folder.path().join(name), content).expect("it can be written");
     }
     folder
+}
+
+/// The students' files of all labs.
+fn files() -> impl Iterator<Item = String> {
+    lab::students::modules().map(|module| format!("{module}.rs"))
 }
 
 fn model(file: &str) -> PathBuf {
@@ -72,10 +77,12 @@ fn a_default_kit_contains_no_answer() {
 
 #[test]
 fn the_model_solution_has_the_skeletons_signatures_and_doc_comments() {
-    for file in FILES {
-        let (skeleton, model) = (read(&workspace().join(file)), read(&model(file)));
-        for line in
-            skeleton.lines().map(str::trim).filter(|line| line.starts_with("fn ") || line.starts_with("///"))
+    for file in files() {
+        let (skeleton, model) = (read(&workspace().join(&file)), read(&model(&file)));
+        for line in skeleton
+            .lines()
+            .map(str::trim)
+            .filter(|line| ["fn ", "pub fn ", "///"].iter().any(|start| line.starts_with(start)))
         {
             assert!(model.contains(line), "staff/answers/{file} lacks: {line}");
         }
@@ -96,7 +103,7 @@ fn the_last_hint_offers_the_answer_only_if_the_kit_has_it() {
         })
     };
     assert_eq!(offers(&WITH_ANSWERS, "2b::task_3"), [false, false, false, true]);
-    assert_eq!(offers(&WITH_ANSWERS, "2e::task_1"), [false; 4]);
+    assert_eq!(offers(&WITH_ANSWERS, "4e::task_1"), [false, false, false, true]);
     assert_eq!(offers(&DEFAULT, "2b::task_3"), [false; 4]);
 }
 
@@ -151,22 +158,46 @@ fn a_courses_kit_never_has_answers() {
 #[test]
 fn every_task_has_an_answer_without_the_functions_of_later_stages() {
     let (folder, catalog) = (kit(&WITH_ANSWERS), Catalog::load().expect("it is valid"));
-    let skeletons = FILES.map(|file| read(&workspace().join(file))).concat();
-    let required = catalog.stages.iter().filter(|stage| !stage.is_further);
-    for stage in required.map(|stage| stage.id.as_str()) {
+    let skeletons = String::from_iter(files().map(|file| read(&workspace().join(file))));
+    for stage in catalog.stages.iter().map(|stage| stage.id.as_str()) {
         let answers = String::from_iter(
-            BTreeSet::from_iter(catalog.tests_of(stage).filter_map(|test| test.task))
-                .into_iter()
-                .map(|task| expect(folder.path(), &["answer", stage, &task.to_string()], 0, "fn ")),
+            BTreeSet::from_iter(catalog.tests_of(stage).filter_map(|test| test.task)).into_iter().map(
+                |task| expect(folder.path(), &["answer", stage, &task.to_string()], 0, "The answer to task"),
+            ),
         );
-        for stub in skeletons.split("    fn ").skip(1) {
-            let (name, body) = stub.split_once('(').expect("it has parameters");
+        for stub in skeletons.replace("pub fn ", "fn ").split("    fn ").skip(1) {
+            let (name, body) = stub.split_once(['(', '<']).expect("it has parameters");
             let Some((_, message)) = body.split_once("todo!(\"") else { continue };
             let owner = message[..2].to_lowercase();
             let is_used = [" ", ".", ":"].iter().any(|before| answers.contains(&format!("{before}{name}(")));
-            assert!(owner != stage || answers.contains(&format!("fn {name}(")), "{stage} lacks {name}");
+            assert!(owner != stage || answers.contains(&format!("fn {name}")), "{stage} lacks {name}");
             assert!(*owner <= *stage || owner[..1] != stage[..1] || !is_used, "{stage} reveals {name}");
         }
+    }
+}
+
+#[test]
+fn an_answer_has_an_independent_stage_only_if_the_learner_has_passed_it() {
+    let (folder, catalog) = (kit(&WITH_ANSWERS), Catalog::load().expect("it is valid"));
+    let answer = |task: [&str; 2], passed: &[&str]| {
+        let grade = json!({"source": "", "summary": "", "cause": "", "is_line": false});
+        let tests = catalog.tests.iter().filter(|test| passed.contains(&test.stage()));
+        let tests = Map::from_iter(tests.map(|test| (test.id.clone(), grade.clone())));
+        hand_in(folder.path(), "target/lab", &[("status.json", &json!({"tests": tests}).to_string())]);
+        let mut command = lab_in(folder.path(), &["answer", task[0], task[1]]);
+        let output = command.env("CARGO_TARGET_DIR", folder.path().join("target")).output();
+        String::from_utf8(output.expect("it can be run").stdout).expect("it is text")
+    };
+    for (task, code, without, with) in [
+        (["3d", "1"], "read_locally", &["3b"][..], &["3c"][..]),
+        (["3c", "1"], "expected: None", &["3b"], &["3d"]),
+        (["3a", "3"], "command.configuration()", &["3b"], &["2f"]),
+        (["2f", "8"], "command.configuration()", &["2f"], &["3a"]),
+        (["2f", "8"], "make_snapshot_if_due", &["3a"], &["3a", "3b"]),
+    ] {
+        let [without, with] = [without, with].map(|passed| answer(task, passed));
+        assert!(without.contains("fn ") && !without.contains(code), "{without}");
+        assert!(with.contains(code), "{with}");
     }
 }
 
@@ -195,7 +226,8 @@ fn the_command_shows_the_current_task_and_compares_a_stage() {
     }
     expect(kit, &["answer", "2b::fault_storm"], 2, "belongs to no single task");
     expect(kit, &["answer", "2b", "7"], 2, "2B has no task 7; its tasks are 1 to 6");
-    expect(kit, &["answer", "2e"], 2, "The stages with answers are 2a, 2b, 2c, 2d, 3a, 3b.");
+    expect(kit, &["answer", "5a"], 2, "The stages with answers are 2a, 2b, 2c, 2d, 2e,");
+    expect(kit, &["answer", "4f", "2"], 0, "The model solution needs no new code here");
     expect(kit, &["answer", "2B"], 0, "\n-     todo!(\"2B: compare the terms");
     assert!(contents(kit) == *WITH_ANSWERS);
 

@@ -220,6 +220,36 @@ fn stages() -> Vec<String> {
 }
 
 #[test]
+fn each_stage_of_the_model_solution_is_an_answer() {
+    for module in lab::students::modules() {
+        let model = lab::kit::answers::Model::parse(&text(&format!("staff/answers/{module}.rs"))).unwrap();
+        for version in model.after_each_stage() {
+            assert_ne!(refusal(&format!("{module}.rs"), &version), "", "{version}");
+            assert_ne!(refusal("handouts/notes.md", format!("```\n{version}```\n")), "", "{version}");
+        }
+    }
+}
+
+#[test]
+fn a_single_answer_of_an_optional_stage_is_found_in_a_chapter() {
+    for (module, functions) in [
+        ("labraft/src/raft", &["read_index", "change_configuration"][..]),
+        ("labkv/src/server", &["read_locally", "swap"]),
+        ("labkv/src/lock", &["acquire", "renew"]),
+        ("labshard/src/controller", &["divide", "change"]),
+        ("labshard/src/shards", &["prepare", "decide"]),
+        ("labshard/src/shard_client", &["transact", "attempt"]),
+    ] {
+        let model = lab::kit::answers::Model::parse(&text(&format!("staff/answers/{module}.rs"))).unwrap();
+        let items = lab::lint::items(&model.after_each_stage().pop().unwrap()).unwrap();
+        for function in functions {
+            let item = items.iter().find(|item| item.text.contains(&format!("fn {function}("))).unwrap();
+            assert_ne!(refusal("handouts/notes.md", format!("```\n{}\n```\n", item.text)), "", "{function}");
+        }
+    }
+}
+
+#[test]
 fn an_entry_covers_only_what_was_reviewed() {
     let stages = stages();
     let chapter = format!("```\n{OWN}```\n");
