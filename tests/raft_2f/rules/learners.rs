@@ -20,7 +20,9 @@ pub(crate) fn catches_up_first(test: Graded) {
         script.answer_appends_truthfully(&vec![FollowerLog::default(); 3]);
         let four = Configuration::new(0..4);
         script.elect();
-        if script.world().seed().is_multiple_of(2) {
+        // Odd seeds leave out the cases in which nothing can commit, so that a call that waits is reported as that.
+        let has_delays = script.world().seed().is_multiple_of(2);
+        if has_delays {
             only_reply(script, &[1, 2]);
             check_refuses_now(script, four, rule::CHANGE_NEEDS_OWN_TERM, "its log has no entry of its term");
             check_learner_waits(script, 3, "the request to add S3 came before that, and was refused");
@@ -43,11 +45,13 @@ pub(crate) fn catches_up_first(test: Graded) {
         let entry = script.start_as_leader(&command("with a fourth voter"));
         check_needs(script, entry, 3, "there are now four voters");
 
-        script.hold_replies(1);
-        let removal = check_accepts(script, four.without(3));
-        check_needs(script, removal, 1, "S3 is no longer a voter");
-        if has_sent_uncommitted(script, 3, removal) {
-            check_own_removal(script, 3, removal);
+        if has_delays {
+            script.hold_replies(1);
+            let removal = check_accepts(script, four.without(3));
+            check_needs(script, removal, 1, "S3 is no longer a voter");
+            if has_sent_uncommitted(script, 3, removal) {
+                check_own_removal(script, 3, removal);
+            }
         }
     });
 }
