@@ -260,15 +260,26 @@ mod tests {
         all
     }
 
+    const REQUESTED: Faults = Faults { kills: 20, pauses: 5, cuts: 5 };
+
+    fn seeds_and_cluster_sizes() -> impl Iterator<Item = (u64, usize)> {
+        (0..200).flat_map(|seed| [1, 2, 3, 5].map(|servers| (seed, servers)))
+    }
+
     #[test]
-    fn a_plan_has_what_was_asked_for_and_each_part_ends_with_all_servers_up() {
-        let asked = Faults { kills: 20, pauses: 5, cuts: 5 };
-        for (seed, servers) in (0..200).flat_map(|seed| [1, 2, 3, 5].map(|servers| (seed, servers))) {
-            let plan = Plan::draw(seed, servers, asked, None);
-            assert_eq!(plan.to_string(), Plan::draw(seed, servers, asked, None).to_string());
-            let cuts = if servers > 1 { asked.cuts } else { 0 };
-            assert_eq!(faults_of(&plan, servers), Faults { cuts, ..asked }, "seed {seed}, {servers} servers");
-            for part in &plan.parts {
+    fn plan_contains_requested_faults() {
+        for (seed, servers) in seeds_and_cluster_sizes() {
+            let plan = Plan::draw(seed, servers, REQUESTED, None);
+            assert_eq!(plan.to_string(), Plan::draw(seed, servers, REQUESTED, None).to_string());
+            let expected = Faults { cuts: if servers > 1 { REQUESTED.cuts } else { 0 }, ..REQUESTED };
+            assert_eq!(faults_of(&plan, servers), expected, "seed {seed}, {servers} servers");
+        }
+    }
+
+    #[test]
+    fn each_phase_ends_with_servers_up() {
+        for (seed, servers) in seeds_and_cluster_sizes() {
+            for part in &Plan::draw(seed, servers, REQUESTED, None).parts {
                 let Part::Faults(steps) = part else { continue };
                 let mut is_up = vec![true; servers];
                 for step in steps {
@@ -304,7 +315,7 @@ mod tests {
     #[test]
     fn incidents_follow_the_other_faults_and_each_has_its_turn() {
         for seed in 0..20 {
-            let mut plan = Plan::draw(seed, 3, Faults { kills: 20, pauses: 5, cuts: 5 }, None);
+            let mut plan = Plan::draw(seed, 3, REQUESTED, None);
             let before = plan.to_string();
             plan.add_incidents(seed, 3, INCIDENTS.len(), Some("figure-8"));
             assert_eq!(plan.to_string(), before);
@@ -319,7 +330,7 @@ mod tests {
     #[test]
     fn membership_changes_follow_everything_else_and_each_round_ends_with_the_removal() {
         for seed in 0..20 {
-            let mut plan = Plan::draw(seed, 3, Faults { kills: 20, pauses: 5, cuts: 5 }, None);
+            let mut plan = Plan::draw(seed, 3, REQUESTED, None);
             let before = plan.to_string();
             plan.add_changes(seed, 3, 2 * CHANGES.len(), None);
             let after = plan.to_string();
