@@ -157,23 +157,19 @@ expect_text() {
     done
 }
 
-# seed_target FOLDER: populates a target folder with the checkout's libraries and build scripts. With `copy_checkout`,
+# seed_target FOLDER: creates a target folder with the checkout's libraries and build scripts. With `copy_checkout`,
 # cargo then compiles only what the copy changes.
 seed_target() {
     local copy
-    mkdir -p "$1"
-    copy=$(realpath "$1")
-    # Since Cargo 1.100, `build` also holds what was in `.fingerprint` and `deps`. Test programs are too large to copy.
-    (cd "$target" && find debug -regextype posix-extended -regex 'debug/(\.fingerprint|build|deps)/.*' \
-        \( -type f -o -empty \) ! -name '*.o' \
-        ! \( -type f -executable ! -name '*.*' ! -name 'build[-_]script[-_]*' \) \
-        -exec cp -a --reflink=auto --parents -t "$copy" {} +)
+    copy=$(realpath -m "$1")
+    (cd "$root" && CARGO_TARGET_DIR=$target cargo run --quiet --locked --package labstaff --bin seed-target -- "$target" "$copy")
 }
 
 # seed_copy KIT TARGET: seeds a persistent copy of the kit, unless it already exists. The caller keeps it up to date.
 seed_copy() {
     [ ! -e "$1" ] && [ ! -e "$2/debug" ] || return 0
     copy_checkout "$1"
+    rm -rf "$2"
     seed_target "$2"
 }
 

@@ -26,7 +26,7 @@ pub use self::read::read_kit;
 use self::read::read_sources;
 use self::seed::copy_with_time;
 #[doc(hidden)]
-pub use self::seed::{Builds, seed};
+pub use self::seed::{Builds, seed, seed_all};
 pub use self::walk::{below, readable};
 
 /// How often a waiting process checks whether the work tree is free.

@@ -1,7 +1,7 @@
 //! Seeds the build folder of a copy of the kit with what the original has compiled.
 //!
-//! Only listed packages are copied. None of them depends on a lab or a test, so no solution can reach the copy. Cargo
-//! still decides what is up to date, from the modification times, which are copied too.
+//! [`seed`] copies only listed packages. None of them depends on a lab or a test, so no solution can reach the copy.
+//! Cargo still decides what is up to date, from the modification times, which are copied too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -58,22 +58,35 @@ pub fn seed(original: &Kit, copy: &Kit, builds: Builds, is_equivalent: impl Fn(&
     if copy.target().exists() {
         return;
     }
-    let draft = copy.target().with_extension("partial");
     let own = Vec::from_iter(LIBRARIES.into_iter().chain((builds == Builds::TestsAndTool).then_some(TOOL)));
-    let attempt = || {
-        let built = fs::canonicalize(original.target().join("debug"))?;
-        // Cargo holds this lock while it builds. On NFS, it has none.
-        let _lock = File::open(built.join(".cargo-lock")).inspect(|lock| _ = lock.lock());
-        let external = dependencies(&fs::read_to_string(copy.root().join("Cargo.lock"))?, &own);
-        let mut packages = Packages::from_iter(external.into_iter().map(|name| (name, Changed::NEVER)));
+    let _ = fs::read_to_string(copy.root().join("Cargo.lock")).and_then(|lock| {
+        let mut packages =
+            Packages::from_iter(dependencies(&lock, &own).into_iter().map(|name| (name, Changed::NEVER)));
         packages.extend(adopt_sources(original, copy, &own, is_equivalent)?);
-        create_with_cargo(&draft)?;
-        copy_packages(&built, &draft.join("debug"), &packages)?;
-        fs::rename(&draft, copy.target())
-    };
-    if attempt().is_err() {
-        let _ = fs::remove_dir_all(&draft);
-    }
+        copy_build(original.target(), copy.target(), |name| packages.get(name).copied())
+    });
+}
+
+/// Creates the build folder `to` with the libraries of every package in `from`, including the labs and the reference.
+/// This is for CI's copies of the checkout, which nobody else receives.
+///
+/// # Errors
+///
+/// If nothing has been built in `from`, or `to` already has files.
+pub fn seed_all(from: &Path, to: &Path) -> io::Result<()> {
+    copy_build(from, to, |_| Some(Changed::NEVER))
+}
+
+/// Creates the build folder `to`, completely or not at all. It gets the packages for which `select` returns a value.
+fn copy_build(from: &Path, to: &Path, select: impl Fn(&str) -> Option<Changed>) -> io::Result<()> {
+    let built = fs::canonicalize(from.join("debug"))?;
+    // Cargo holds this lock while it builds. On NFS, it has none.
+    let _lock = File::open(built.join(".cargo-lock")).inspect(|lock| _ = lock.lock());
+    let draft = to.with_extension("partial");
+    create_with_cargo(&draft)
+        .and_then(|()| copy_packages(&built, &draft.join("debug"), select))
+        .and_then(|()| fs::rename(&draft, to))
+        .inspect_err(|_| _ = fs::remove_dir_all(&draft))
 }
 
 /// Lets Cargo create a build folder, by checking an empty package. Only then does it exclude the folder from backups, search
@@ -161,8 +174,8 @@ fn adopt_sources(
     Ok(packages)
 }
 
-/// Copies the libraries and build scripts of `packages` between the folders of two profiles.
-fn copy_packages(from: &Path, to: &Path, packages: &Packages) -> io::Result<()> {
+/// Copies the libraries and build scripts of the selected packages between the folders of two profiles.
+fn copy_packages(from: &Path, to: &Path, select: impl Fn(&str) -> Option<Changed>) -> io::Result<()> {
     // A unit's folders are named PACKAGE-HASH, and its files in `deps` CRATE-HASH. Since Cargo 1.100, all are in
     // `build/PACKAGE`.
     let mut units = BTreeMap::new();
@@ -172,8 +185,8 @@ fn copy_packages(from: &Path, to: &Path, packages: &Packages) -> io::Result<()> 
             let stem = path.file_stem().unwrap_or_default().to_string_lossy();
             let (name, hash) =
                 stem.rsplit_once('-').filter(|(_, hash)| hash.len() == 16).unwrap_or((&stem, ""));
-            let changed = if folder == "deps" { units.get(hash) } else { packages.get(name) };
-            let Some(&changed) = changed else { continue };
+            let changed = if folder == "deps" { units.get(hash).copied() } else { select(name) };
+            let Some(changed) = changed else { continue };
             units.extend((!hash.is_empty()).then(|| (hash.to_owned(), changed)));
             for file in below(&path).min_depth(0) {
                 let file = file?;
@@ -294,6 +307,10 @@ mod tests {
             seed(&original, &copy, Builds::Tests, |_| true);
             assert!(copy.target().join("CACHEDIR.TAG").exists(), "{name}");
             assert_eq!(compiled(&copy), BTreeSet::new(), "{name}");
+
+            let other = Kit::at(copy.root().into(), copy.root().join("other"));
+            seed_all(original.target(), other.target()).unwrap();
+            assert_eq!(compiled(&other), BTreeSet::new(), "{name}, with all packages");
         };
         check_copy("plain");
         fs::write(original.root().join("tests/catalog.toml"), "second").unwrap();
