@@ -67,7 +67,7 @@ pub fn seed(original: &Kit, copy: &Kit, builds: Builds, is_equivalent: impl Fn(&
     });
 }
 
-/// Creates the build folder `to` with the libraries of every package in `from`, including the labs and the reference.
+/// Creates the build folder `to` with the libraries of every package in `from`, including the labs.
 /// This is for CI's copies of the checkout, which nobody else receives.
 ///
 /// # Errors
