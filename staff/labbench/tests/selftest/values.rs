@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug};
+use std::rc::Rc;
 use std::time::Duration;
 
-use harness_core::runner::Finished;
+use harness_core::runner::{Finished, Standalone};
+use harness_core::{Decoder, Observers, Scope, rule};
 use labrpc::sync::Mutex;
-use labrpc::thread;
+use labrpc::{Config, Handlers, Recording, thread};
 use labtrace::TraceFile;
 use labtrace::report::{SectionKind, source_lines};
 use labtrace::stored_steps::Steps;
@@ -18,6 +20,14 @@ fn steps(run: &Finished) -> Steps {
     let text = run.trace.as_ref().expect("it was recorded").write();
     assert!(!text.contains("rounds > limit"), "a trace has no source text");
     TraceFile::read(&text).expect("it is whole").steps.expect("it has steps")
+}
+
+/// The function in which the debugger opens.
+fn function_at_focus(run: &Finished) -> String {
+    let (steps, trace) = (steps(run), run.trace.as_ref().expect("it was recorded"));
+    let (activation, step) = steps.focus.expect("the trace names a step");
+    let step = &steps.activations[activation].steps[step];
+    trace.statement(steps.frames[step[1]].0, step[0]).unwrap().0.name.clone()
 }
 
 /// Each recorded value, as `code = value`, with the code taken from its span in this file.
@@ -100,10 +110,53 @@ fn a_panic_has_its_callers_and_their_arguments_but_not_the_calls_that_have_retur
             "called from is_up_to_date(terms = [4], index = 0)"
         ]
     );
-    let steps = steps(&run);
-    let (activation, step) = steps.focus.expect("the debugger opens at the panic");
-    let step = &steps.activations[activation].steps[step];
-    assert_eq!(trace.statement(steps.frames[step[1]].0, step[0]).unwrap().0.name, "term_at");
+    assert_eq!(function_at_focus(&run), "term_at");
+}
+
+#[labrpc::traced]
+mod election {
+    /// Like a guard that saves the state, it runs code after the handler's last statement.
+    struct Guard(usize);
+
+    impl Drop for Guard {
+        fn drop(&mut self) {
+            println!("saved");
+        }
+    }
+
+    pub(super) fn receive_vote(is_granted: bool) {
+        if !is_granted {
+            return;
+        }
+        let mut votes = Guard(1);
+        count_vote(&mut votes.0);
+    }
+
+    fn count_vote(votes: &mut usize) {
+        *votes += 1;
+        if *votes > 2 {
+            println!("elected");
+        }
+    }
+}
+
+#[test]
+fn the_debugger_opens_in_the_helper_that_made_the_last_decision() {
+    let prepare = || {
+        let config = Config { record: Recording::Details, ..Config::new(1) };
+        Standalone::new(config, 1, Scope::Disk, &Decoder::NONE, |context| {
+            context.observe(Rc::new(Observers::default()));
+            let (world, node, caller) = (context.world(), context.world().add_node("S0"), context.clone());
+            world.start(node, Duration::from_secs(1), Handlers::new).expect("it starts immediately");
+            world.spawn_on(node, "worker", move || {
+                caller.call("receive_vote", || election::receive_vote(true));
+            });
+            thread::sleep(Duration::from_secs(1));
+            context.reject_call(rule::MAJORITY_WINS, node, "receive_vote");
+            context.fail(rule::MAJORITY_WINS, "S0 is elected", "it is still a candidate");
+        })
+    };
+    assert_eq!(function_at_focus(&prepare().run_watched(&prepare())), "count_vote");
 }
 
 /// A value whose `Debug` has the fault with this number.

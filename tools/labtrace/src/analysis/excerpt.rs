@@ -131,9 +131,9 @@ fn outline(
     tree.nodes[key.unwrap_or(end)].row.remarks.extend(evidence.stall.clone());
     tree.nodes[end].row.remarks.extend(evidence.result.clone());
     let (mut outline, positions) = tree.flatten(key, end);
-    let decision = positions[outline.decision.unwrap_or(outline.end)];
-    outline.writers = effects::writers(trace, steps, decision);
-    Some((outline, evidence.key.unwrap_or(decision)))
+    outline.writers = effects::writers(trace, steps, positions[outline.decision.unwrap_or(outline.end)]);
+    let focus = tree.nodes[tree.decision(tree.last_statement(end)).unwrap_or(end)].position;
+    Some((outline, evidence.key.unwrap_or(focus)))
 }
 
 /// The calls that get no rows of their own, unless the evidence is in them: a guard's own code, lower layers, and the retry
@@ -264,6 +264,16 @@ impl Tree<'_> {
         let conditions = row.values.iter().filter(|value| value.site.kind == SiteKind::Condition);
         let has_changes = self.within(node).any(|node| !node.row.changes.is_empty());
         (row.caller, *statement, row.branch, Vec::from_iter(conditions.map(|value| &value.text)), has_changes)
+    }
+
+    /// The statement with which a node's work ended. If it has handed that work to a helper, as in `self.count_vote(voter);`,
+    /// this is the helper's last statement.
+    fn last_statement(&self, node: usize) -> usize {
+        let last_of_helper = |&caller: &usize| {
+            let last = self.nodes.iter().rposition(|other| other.row.caller == Some(caller))?;
+            (!self.nodes[caller].row.is_condition() && !self.nodes[last].row.returns_value).then_some(last)
+        };
+        std::iter::successors(Some(node), last_of_helper).last().unwrap_or(node)
     }
 
     /// The last condition of the functions that are running at `target`. If they have none, they have left the work to a
