@@ -3,9 +3,12 @@
 mod answers;
 mod book;
 mod cli;
+#[path = "../../../../tools/laboutput/tests/support/mod.rs"]
+mod foreign;
 mod imports;
 mod released;
 mod rules;
+mod seed_target;
 #[path = "../../../../tools/lab/tests/support/mod.rs"]
 mod support;
 mod updates;
