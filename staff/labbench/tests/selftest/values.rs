@@ -27,7 +27,8 @@ fn function_at_focus(run: &Finished) -> String {
     let (steps, trace) = (steps(run), run.trace.as_ref().expect("it was recorded"));
     let (activation, step) = steps.focus.expect("the trace names a step");
     let step = &steps.activations[activation].steps[step];
-    trace.statement(steps.frames[step[1]].0, step[0]).unwrap().0.name.clone()
+    let (function, _) = trace.statement(steps.frames[step[1]].0, step[0]).expect("the step is a statement");
+    function.name.clone()
 }
 
 /// Each recorded value, as `code = value`, with the code taken from its span in this file.
