@@ -8,7 +8,7 @@ use insta::assert_snapshot;
 use lab::run::traces::PackedTrace;
 use labgrading::Catalog;
 use laboutput::{Folder, Kind};
-use labtrace::report::SectionKind;
+use labtrace::report::{Row, SectionKind};
 use serde_json::Value;
 
 use crate::support::{code, copy_folder, hand_in, lab, listing, path, read, workspace};
@@ -77,6 +77,20 @@ fn a_trace_file_keeps_the_comparison_of_copies() {
     assert!(format!("{:?}", copies.rows).contains("sessions"), "{copies:?}");
 }
 
+/// The file is from commit 6cb15afb.
+#[test]
+fn a_trace_file_keeps_its_outline() {
+    let sample = workspace().join("staff/released/outlines.trace");
+    let (_, file) = PackedTrace::read(&sample).expect("it is read");
+    let report = file.report.expect("it has a report");
+    let code = report.section(SectionKind::Code).expect("it shows code");
+    let Row::Excerpt(excerpt) = &code.rows[0] else { panic!("{code:?}") };
+    let row_at = |line| excerpt.outline.rows.iter().find(|row| row.line == line).expect("the line ran");
+    let values: Vec<&str> = row_at(193).values.iter().map(|value| value.text.as_str()).collect();
+    assert_eq!(values, ["10", "10", "true"]);
+    assert_eq!(row_at(195).changes, ["voted_for: Some(1) -> None"]);
+}
+
 /// The files are from commit 97f93202.
 #[test]
 fn signed_and_listed_outputs_are_replaced_without_a_backup() {
@@ -135,6 +149,25 @@ fn results_with_an_assignment_are_collected_without_a_notice() {
     assert!(code(&collected) == 0 && collected.stderr.is_empty(), "{collected:?}");
     assert_eq!(json(&file)["assignment"], before["assignment"]);
     assert!(said(&["export", "csv", out]).contains("ann,graded,1,1,1,"));
+}
+
+/// The folder is from commit 6cb15afb.
+#[test]
+fn corrected_results_keep_their_corrections_until_they_are_undone() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    copy_folder(&workspace().join("staff/released/grades-corrected"), folder.path());
+    let out = path(folder.path());
+    let before = listing(folder.path());
+    said(&["collect", out]);
+    assert_eq!(listing(folder.path()), before, "no file needs a backup");
+    let corrected = "ann,graded,8,10,10,1 test waived; 1 test reweighted; adjusted by -2 (Style)";
+    assert!(said(&["export", "csv", out]).contains(corrected));
+
+    let table = folder.path().join("appeals.csv");
+    fs::write(&table, "name,adjustment,reason\n").expect("it can be written");
+    said(&["collect", out, "--weight", "2a::vote_table=default", "--weight", "2a::re_election=default"]);
+    said(&["collect", out, "--adjustments", path(&table)]);
+    assert!(said(&["export", "csv", out]).contains("ann,graded,4,4,4,"));
 }
 
 /// A copy of the released results.

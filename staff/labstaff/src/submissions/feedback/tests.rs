@@ -202,7 +202,9 @@ fn only_a_test_that_reached_a_todo_is_unfinished_work() {
 
 #[test]
 fn a_released_result_adds_up_and_keeps_its_transcript() {
-    for name in ["grades/ann", "grades/bob", "grades-late/ann", "grades-assignment/ann"] {
+    for name in
+        ["grades/ann", "grades/bob", "grades-late/ann", "grades-assignment/ann", "grades-corrected/ann"]
+    {
         let read = |end: &str| String::from_utf8(kit_file(&format!("staff/released/{name}{end}"))).unwrap();
         let mut result: Value = serde_json::from_str(&read(".json")).unwrap();
         let (report, details) =
