@@ -11,13 +11,11 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::error::Error;
+use crate::os::disk::TIME_RESOLUTION;
 use crate::os::process_group;
 
 /// The name of the marker file in cargo's target folder.
 const MARK: &str = "lab-building";
-
-/// The timestamp resolution of some file systems.
-const COARSE: Duration = Duration::from_secs(2);
 
 /// The marker for a build in progress.
 pub(super) struct Mark {
@@ -58,7 +56,7 @@ impl Mark {
 
     /// Removes everything written since the first interrupted build began.
     pub(super) fn clean(&self) -> Result<(), Error> {
-        remove_since(&self.target, self.since - COARSE, &self.path())
+        remove_since(&self.target, self.since - TIME_RESOLUTION, &self.path())
     }
 
     fn write(&self, group: &str) -> Result<(), Error> {

@@ -5,10 +5,14 @@
 use std::fs;
 use std::io::{ErrorKind, Write};
 use std::path::Path;
+use std::time::Duration;
 
 use laboutput::write_atomically;
 
 use crate::error::Error;
+
+/// The resolution of modification times on the coarsest file system, FAT.
+pub(crate) const TIME_RESOLUTION: Duration = Duration::from_secs(2);
 
 /// Writes a file, creating its folder if necessary. The previous version stays intact until the new one is complete.
 ///

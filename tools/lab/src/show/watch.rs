@@ -46,9 +46,18 @@ pub(crate) enum WatchBody {
     Guidance(String),
 }
 
+impl WatchBody {
+    pub(crate) fn laid_out(&self, width: usize) -> String {
+        match self {
+            WatchBody::Report(report) => rendered(report, width),
+            WatchBody::Error(text) | WatchBody::Guidance(text) => fitted(text, width),
+        }
+    }
+}
+
 impl WatchScreen<'_> {
-    /// The main pane of the interactive screen.
-    pub(crate) fn text(&self, width: usize) -> String {
+    /// The main pane of the interactive screen. `body` is the body's layout for this `width`.
+    pub(crate) fn text(&self, body: &str, width: usize) -> String {
         let warnings =
             String::from_iter(self.warnings.iter().map(|warning| format!("warning: {warning}\n\n")));
         let has_task =
@@ -60,16 +69,12 @@ impl WatchScreen<'_> {
             list if list.is_empty() => list,
             list => format!("\n\nTo start an optional stage, press its number:{list}"),
         };
-        fitted(&warnings, width) + self.body_text(width).trim_end() + book + &offers
+        fitted(&warnings, width) + self.with_banner(body, width).trim_end() + book + &offers
     }
 
-    fn body_text(&self, width: usize) -> String {
+    fn with_banner(&self, body: &str, width: usize) -> String {
         let banner = if self.is_outdated { Some(OUTDATED) } else { self.banner.as_deref() };
-        banner.map(|banner| clipped(banner, width) + "\n").unwrap_or_default()
-            + &match &self.body {
-                WatchBody::Report(report) => rendered(report, width),
-                WatchBody::Error(text) | WatchBody::Guidance(text) => fitted(text, width),
-            }
+        banner.map(|banner| clipped(banner, width) + "\n").unwrap_or_default() + body
     }
 
     /// Such as `Regression in task 4 of 2B: append_table and 2 more`.
@@ -118,6 +123,6 @@ pub(crate) fn watched(screen: &WatchScreen<'_>) -> String {
         "{heading}\n{facts}{}{}\n{}{offers}\n\nPress q to quit. Saving a file reruns the tests.\n",
         watch_warnings(&screen.warnings),
         changes(&screen.changes, CHANGES_SHOWN, usize::MAX),
-        screen.body_text(usize::MAX).trim_end(),
+        screen.with_banner(&screen.body.laid_out(usize::MAX), usize::MAX).trim_end(),
     )
 }

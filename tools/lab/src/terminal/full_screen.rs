@@ -58,10 +58,10 @@ impl FullScreen {
 
     /// Shows `text`, unless the process is in the background. Only the lines that have changed are written, so that a
     /// selection survives.
-    pub(crate) fn draw(&mut self, text: String) -> io::Result<()> {
+    pub(crate) fn draw(&mut self, text: &str) -> io::Result<()> {
         // The lock keeps a frame from overwriting the message of a panic.
         let status = status();
-        if status.is_none() || is_in_background() {
+        if status.is_none() || self.shown.as_deref() == Some(text) || is_in_background() {
             return Ok(());
         }
         if self.shown.is_none() {
@@ -74,7 +74,7 @@ impl FullScreen {
                 write!(anstream::stdout(), "{line}")?;
             }
         }
-        self.shown = Some(text);
+        self.shown = Some(text.into());
         io::stdout().flush()
     }
 

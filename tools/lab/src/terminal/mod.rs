@@ -96,7 +96,7 @@ pub(crate) fn print_error(error: &Error) {
 }
 
 /// The size of a terminal, in characters.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Size {
     pub(crate) columns: usize,
     pub(crate) rows: usize,

@@ -1,4 +1,4 @@
-//! Detects saves by polling the content of the labs' files.
+//! Detects saves by polling the labs' files. Their content decides, but is read only if `stamps.rs` sees a reason.
 //!
 //! With so few files, polling is cheap, works on every platform and file system, and avoids the dependencies of a file
 //! watcher.
@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use labgrading::file_hash;
 
+use super::stamps::Stamps;
 use crate::kit::{Code, Kit};
 use crate::students;
 
@@ -46,6 +47,7 @@ fn source(kit: &Kit) -> Option<String> {
 /// save it, and that must not count as a change.
 pub(super) struct Poller<'a> {
     kit: &'a Kit,
+    stamps: Stamps<'a>,
     current: Snapshot,
     /// A change that only the last poll has seen.
     unconfirmed: Option<Snapshot>,
@@ -58,6 +60,7 @@ impl<'a> Poller<'a> {
     pub(super) fn new(kit: &'a Kit) -> Poller<'a> {
         Poller {
             kit,
+            stamps: Stamps::new(kit, Instant::now()),
             current: Snapshot::take(kit),
             unconfirmed: None,
             is_torn: false,
@@ -80,15 +83,23 @@ impl<'a> Poller<'a> {
         self.next_poll.saturating_duration_since(Instant::now())
     }
 
-    /// Reads the files, and returns true if they have changed.
+    /// Returns true if the files have changed.
     pub(super) fn poll(&mut self) -> bool {
-        let latest =
-            (self.is_torn || source(self.kit) != self.current.source).then(|| Snapshot::take(self.kit));
-        let confirmed = self.unconfirmed.take().filter(|earlier| Some(earlier) == latest.as_ref());
-        self.unconfirmed = latest.filter(|_| confirmed.is_none());
+        let needs_reading = self.stamps.may_have_changed(Instant::now()) || self.unconfirmed.is_some();
+        let earlier = self.unconfirmed.take();
+        let mut has_changed = false;
+        if self.is_torn || (needs_reading && source(self.kit) != self.current.source) {
+            let latest = Snapshot::take(self.kit);
+            has_changed = earlier.as_ref() == Some(&latest);
+            if has_changed {
+                self.current = latest;
+            } else {
+                self.unconfirmed = Some(latest);
+            }
+        }
         self.next_poll =
             Instant::now() + if self.unconfirmed.is_some() { SETTLE_TIME } else { POLL_INTERVAL };
-        confirmed.map(|snapshot| self.current = snapshot).is_some()
+        has_changed
     }
 }
 

@@ -3,6 +3,7 @@
 //! The main loop polls the files (`files.rs`), and takes keys, signals and results from one queue (`events.rs`).
 //! `guide/` decides what to run and what to show, and `scheduler.rs` starts and cancels the rounds of grading
 //! (`round.rs`). `session.rs` handles the keys (`keys.rs`), and `job.rs` runs the commands that they start.
+//! Between events, the loop only checks the files' metadata (`stamps.rs`), and reuses the last frame.
 //! Without a terminal, each result is appended to the output instead.
 
 mod events;
@@ -10,13 +11,14 @@ mod files;
 mod guide;
 mod job;
 mod keys;
+mod layouts;
 mod round;
 mod scheduler;
 mod session;
+mod stamps;
 
 use std::sync::mpsc::{self, Receiver};
-use std::time::Duration;
-use std::{io, thread};
+use std::{io, mem, thread};
 
 use labgrading::Catalog;
 
@@ -31,9 +33,6 @@ use crate::kit::{Kit, answers};
 use crate::show::{self, WatchBody};
 use crate::terminal::full_screen::FullScreen;
 use crate::terminal::{self, Size, interrupt, put};
-
-/// The longest time between two frames.
-const FRAME: Duration = Duration::from_millis(100);
 
 /// Regrades the tests that `names` selects or, by default, those that an edit may affect, until the user quits.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[String]) -> Result<u8, Error> {
@@ -67,26 +66,34 @@ fn print_results<'a>(
     mut guide: Guide<'a>,
     events: &Receiver<Event>,
 ) {
-    let (mut warnings, mut body) = (0, None);
+    let mut warnings = 0;
+    let mut body = None;
+    let mut has_news = true;
     while !interrupt::is_quitting() {
         if scheduler.poll_files(&mut guide) {
-            (warnings, body) = (0, None);
+            warnings = 0;
+            body = None;
+            has_news = true;
         }
-        scheduler.start_round(&guide);
-        let screen = guide.screen();
-        put(show::watch_warnings(&screen.warnings[warnings..]));
-        warnings = screen.warnings.len();
-        let has_results = matches!(screen.body, WatchBody::Error(_)) || !screen.grades.tests.is_empty();
-        let now = Some((screen.body.clone(), scheduler.running().is_some()));
-        if has_results && !screen.is_outdated && body != now {
-            publish_focus(kit, &screen);
-            put(format_args!("{}\n", show::watched(&screen)));
-            body = now;
+        if mem::take(&mut has_news) {
+            scheduler.start_round(&guide);
+            let screen = guide.screen();
+            put(show::watch_warnings(&screen.warnings[warnings..]));
+            warnings = screen.warnings.len();
+            let has_results = matches!(screen.body, WatchBody::Error(_)) || !screen.grades.tests.is_empty();
+            let now = Some((screen.body.clone(), scheduler.running().is_some()));
+            if has_results && !screen.is_outdated && body != now {
+                publish_focus(kit, &screen);
+                put(format_args!("{}\n", show::watched(&screen)));
+                body = now;
+            }
         }
-        match events.recv_timeout(scheduler.time_to_next_poll()) {
-            Ok(Event::Key(Key::Quit)) => return,
-            Ok(Event::Update(update)) => scheduler.deliver(&mut guide, update),
-            Ok(Event::RoundEnded) => scheduler.end_round(),
+        let Ok(event) = events.recv_timeout(scheduler.time_to_next_poll()) else { continue };
+        has_news = true;
+        match event {
+            Event::Key(Key::Quit) => return,
+            Event::Update(update) => scheduler.deliver(&mut guide, update),
+            Event::RoundEnded => scheduler.end_round(),
             _ => {}
         }
     }
@@ -99,17 +106,22 @@ fn interact<'a>(
     events: &Receiver<Event>,
 ) -> io::Result<()> {
     let mut screen = FullScreen::new(interrupt::request);
+    let mut has_news = true;
     while !interrupt::is_quitting() && FullScreen::is_available() {
         if scheduler.poll_files(&mut session.guide) {
             session.note_save();
+            has_news = true;
         }
-        scheduler.start_round(&session.guide);
+        if mem::take(&mut has_news) {
+            scheduler.start_round(&session.guide);
+        }
         let progress = scheduler.running().map(|version| {
             let queued = if version == session.guide.version() { "" } else { "(another run is queued) " };
             format!("{queued}{}", screen.status())
         });
-        screen.draw(session.frame(terminal::size().unwrap_or(Size::USUAL), progress.as_deref()))?;
-        let Ok(event) = events.recv_timeout(FRAME.min(scheduler.time_to_next_poll())) else { continue };
+        screen.draw(session.frame(terminal::size().unwrap_or(Size::USUAL), progress))?;
+        let Ok(event) = events.recv_timeout(scheduler.time_to_next_poll()) else { continue };
+        has_news = true;
         match event {
             Event::Key(Key::Quit) => break,
             Event::Key(Key::Plain(code)) => session.press(code),

@@ -52,8 +52,11 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
     /// Polls the files if it is time to, and returns true if they have changed. Any change makes the saved grades out
     /// of date, but only a change to graded code cancels the current round.
     pub(super) fn poll_files(&mut self, guide: &mut Guide<'a>) -> bool {
+        if !self.time_to_next_poll().is_zero() {
+            return false;
+        }
         let before = self.poller.current().clone();
-        if !(self.time_to_next_poll().is_zero() && self.poller.poll()) {
+        if !self.poller.poll() {
             return false;
         }
         if self.running.is_some() && !before.has_same_code(self.poller.current()) {

@@ -8,6 +8,7 @@ use labgrading::{Catalog, Test};
 
 use super::guide::Guide;
 use super::job::Job;
+use super::layouts::Layouts;
 use crate::commands::hint::{self, Interface, Request};
 use crate::error::Error;
 use crate::kit::Kit;
@@ -35,10 +36,20 @@ enum Pane<'a> {
         passage: Passage,
         is_new: bool,
     },
-    /// The output of the job with this subcommand.
-    Job(&'static str),
+    /// The job with this subcommand, and its output as of the last frame.
+    Job {
+        command: &'static str,
+        output: String,
+    },
     /// The tests of this one's stage, with the cursor on it.
     List(&'a Test),
+}
+
+/// The whole screen, and what it was made for.
+struct Frame {
+    size: Size,
+    progress: Option<String>,
+    text: String,
 }
 
 pub(super) struct Session<'a> {
@@ -52,6 +63,12 @@ pub(super) struct Session<'a> {
     scroll: usize,
     height: usize,
     jobs: BTreeMap<&'static str, Job>,
+    /// The screen's body, by width. These outlast other panes, and the results of other tests.
+    body_layouts: Layouts<usize>,
+    /// The text of the current pane.
+    pane_layouts: Layouts<Size>,
+    /// The last frame, until something in it may have changed.
+    frame: Option<Frame>,
 }
 
 /// Makes `cargo lab hint` and `cargo lab answer` follow the screen.
@@ -64,7 +81,19 @@ impl<'a> Session<'a> {
     pub(super) fn new(catalog: &'a Catalog, kit: &'a Kit, guide: Guide<'a>) -> Session<'a> {
         let screen = guide.screen();
         publish_focus(kit, &screen);
-        Session { catalog, kit, guide, screen, pane: Pane::Main, scroll: 0, height: 0, jobs: BTreeMap::new() }
+        Session {
+            catalog,
+            kit,
+            guide,
+            screen,
+            pane: Pane::Main,
+            scroll: 0,
+            height: 0,
+            jobs: BTreeMap::new(),
+            body_layouts: Layouts::new(),
+            pane_layouts: Layouts::new(),
+            frame: None,
+        }
     }
 
     pub(super) fn note_save(&mut self) {
@@ -79,7 +108,7 @@ impl<'a> Session<'a> {
 
     pub(super) fn end_search(&mut self) {
         self.jobs.remove("search");
-        if matches!(self.pane, Pane::Job("search")) {
+        if matches!(self.pane, Pane::Job { command: "search", .. }) {
             self.show(Pane::Main);
         }
     }
@@ -90,6 +119,13 @@ impl<'a> Session<'a> {
         if before.focus.map(|test| &test.id) != self.screen.focus.map(|test| &test.id) {
             publish_focus(self.kit, &self.screen);
         }
+        if before.body != self.screen.body {
+            self.body_layouts.clear();
+        }
+        if matches!(self.pane, Pane::Main | Pane::List(_)) {
+            self.pane_layouts.clear();
+        }
+        self.frame = None;
         // A hint is about the result that it was asked for.
         let is_same = match (&before.body, &self.screen.body) {
             (WatchBody::Report(brief), WatchBody::Report(full)) if brief.leads.is_brief => {
@@ -104,7 +140,15 @@ impl<'a> Session<'a> {
     }
 
     fn show(&mut self, pane: Pane<'a>) {
-        (self.pane, self.scroll) = (pane, 0);
+        self.set_pane(pane);
+        self.scroll = 0;
+    }
+
+    /// Like [`Session::show`], but does not scroll.
+    fn set_pane(&mut self, pane: Pane<'a>) {
+        self.pane = pane;
+        self.pane_layouts.clear();
+        self.frame = None;
     }
 
     /// The test on the screen or, if there is none, the stage's last.
@@ -113,6 +157,7 @@ impl<'a> Session<'a> {
     }
 
     pub(super) fn press(&mut self, code: KeyCode) {
+        self.frame = None;
         let page = self.height.saturating_sub(1).max(1) as isize;
         let lines = match code {
             KeyCode::Up | KeyCode::Char('k') => -1,
@@ -132,11 +177,8 @@ impl<'a> Session<'a> {
                 self.show(Pane::List(moved(firsts, |first| first.stage() == test.stage(), step)));
             }
             (&Pane::List(test), _) if lines != 0 => {
-                self.pane = Pane::List(moved(
-                    self.catalog.tests_of(test.stage()),
-                    |other| other.id == test.id,
-                    lines,
-                ));
+                let tests = self.catalog.tests_of(test.stage());
+                self.set_pane(Pane::List(moved(tests, |other| other.id == test.id, lines)));
             }
             _ if lines != 0 => self.scroll = self.scroll.saturating_add_signed(lines),
             (_, KeyCode::Esc | KeyCode::Enter) => self.show(Pane::Main),
@@ -244,7 +286,7 @@ impl<'a> Session<'a> {
                 .map_err(|error| Error::Kit(format!("cannot start {command}: {error}")))?;
             self.jobs.insert(command, job);
         }
-        Ok(Pane::Job(command))
+        Ok(Pane::Job { command, output: String::new() })
     }
 
     /// The keys that can work in the stage on the screen.
@@ -256,51 +298,74 @@ impl<'a> Session<'a> {
     }
 
     /// The whole screen. `progress` says what the grader is doing, unless it is idle.
-    pub(super) fn frame(&mut self, size: Size, progress: Option<&str>) -> String {
-        let main_keys = self.keys();
-        let (mut stage, mut keys) = (self.screen.stage, format!("Esc back  {main_keys}"));
+    pub(super) fn frame(&mut self, size: Size, progress: Option<String>) -> &str {
+        self.read_job();
+        let last = self.frame.take().filter(|last| last.size == size && last.progress == progress);
+        let frame =
+            last.unwrap_or_else(|| Frame { text: self.draw(size, progress.as_deref()), size, progress });
+        &self.frame.insert(frame).text
+    }
+
+    /// Takes the new output of the job on the screen.
+    fn read_job(&mut self) {
+        let Pane::Job { command, ref output } = self.pane else { return };
+        let latest = self.jobs.get_mut(command).map(Job::text).unwrap_or_default();
+        if latest != *output {
+            self.set_pane(Pane::Job { command, output: latest });
+        }
+    }
+
+    fn draw(&mut self, size: Size, progress: Option<&str>) -> String {
         self.height = dashboard::pane_height(size);
-        let text = match self.pane {
-            Pane::Main => {
-                keys = main_keys;
-                self.screen.text(size.columns)
+        let mut stage = self.screen.stage;
+        let mut keys = match self.pane {
+            Pane::Main => self.keys(),
+            Pane::List(cursor) => {
+                let row =
+                    self.catalog.tests_of(cursor.stage()).position(|test| test.id == cursor.id).unwrap_or(0);
+                self.scroll = self.scroll.clamp((row + 1).saturating_sub(self.height), row);
+                stage = self.catalog.stage(cursor.stage()).unwrap_or(stage);
+                LIST_KEYS.into()
             }
-            Pane::Text(ref text) | Pane::Task(ref text) => terminal::fitted(text, size.columns),
+            _ => format!("Esc back  {}", self.keys()),
+        };
+        if keys.len() > size.columns {
+            keys = format!("q quit  {keys}");
+        }
+        let width = size.columns;
+        let text = self.pane_layouts.get(size, || match self.pane {
+            Pane::Main => {
+                let body = self.body_layouts.get(width, || self.screen.body.laid_out(width));
+                self.screen.text(body, width)
+            }
+            Pane::Text(ref text) | Pane::Task(ref text) => terminal::fitted(text, width),
             Pane::Book { ref passage, ref mut is_new } => {
-                let (text, start) = book_text(passage, size.columns, self.height);
+                let (text, start) = book_text(passage, width, self.height);
                 if mem::take(is_new) {
                     self.scroll = start;
                 }
                 text
             }
-            Pane::Job(command) => {
+            Pane::Job { command, ref output } => {
                 let purpose = if command == "search" { SEARCH_PURPOSE } else { "" };
-                let output = self.jobs.get_mut(command).map(Job::text).unwrap_or_default();
-                terminal::fitted(&format!("{purpose}{output}"), size.columns)
+                terminal::fitted(&format!("{purpose}{output}"), width)
             }
             Pane::List(cursor) => {
-                let tests = || self.catalog.tests_of(cursor.stage());
-                let row = tests().position(|test| test.id == cursor.id).unwrap_or(0);
-                self.scroll = self.scroll.clamp((row + 1).saturating_sub(self.height), row);
-                (stage, keys) = (self.catalog.stage(cursor.stage()).unwrap_or(stage), LIST_KEYS.into());
-                tests()
+                let tests = self.catalog.tests_of(cursor.stage());
+                tests
                     .map(|test| dashboard::list_row(test, &self.screen.grades, test.id == cursor.id))
                     .collect()
             }
-        };
-        if keys.len() > size.columns {
-            keys = format!("q quit  {keys}");
-        }
+        });
         self.scroll = self.scroll.min(text.lines().count().saturating_sub(self.height));
-        let Session { catalog, ref screen, scroll, .. } = *self;
         Dashboard {
-            catalog,
+            catalog: self.catalog,
             saved: self.guide.saved(),
             stage,
-            screen,
+            screen: &self.screen,
             progress,
-            text: &text,
-            scroll,
+            text,
+            scroll: self.scroll,
             keys: &keys,
         }
         .draw(size)
@@ -325,4 +390,85 @@ fn moved<'a>(
     let tests = Vec::from_iter(tests);
     let place = tests.iter().position(|test| is_current(test)).unwrap_or(0);
     tests[place.saturating_add_signed(step).min(tests.len() - 1)]
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use labgrading::Evidence;
+    use labtrace::report::Report;
+
+    use super::super::guide::{TestResult, Update};
+    use super::*;
+    use crate::run::next_step::Version;
+    use crate::run::saved_grades::{SavedGrade, SavedGrades};
+    use crate::students::sample_catalog;
+
+    const WIDE: Size = Size { columns: 120, rows: 24 };
+
+    fn version() -> Version {
+        Version { sources: [("2".into(), vec!["hash".into()])].into(), ..Version::default() }
+    }
+
+    /// Makes a test fail, with a report of 50 lines that each begin with `word`.
+    fn fail(session: &mut Session<'_>, id: &str, word: &str) {
+        let lines: Vec<String> = (1..=50).map(|number| format!("{word} {number}.")).collect();
+        let grade = SavedGrade { source: "hash".into(), ..SavedGrade::violating("ONE_VOTE", Evidence::Act) };
+        let result = TestResult { id: id.into(), grade, report: Some(Report::from_text(&lines.join("\n"))) };
+        session.guide.update(&version(), Update::Graded(vec![result]));
+        session.refresh();
+    }
+
+    /// Runs `check` on a session that shows a report.
+    fn with_report(check: impl Fn(&mut Session<'_>)) {
+        let catalog = sample_catalog();
+        let folder = tempfile::tempdir().unwrap();
+        let kit = Kit::at(folder.path().into(), folder.path().join("target"));
+        let mut guide = Guide::new(&catalog, Vec::new(), BTreeSet::new());
+        guide.save(version(), SavedGrades::default());
+        guide.choose(catalog.test("2a::vote_table"));
+        let mut session = Session::new(&catalog, &kit, guide);
+        fail(&mut session, "2a::vote_table", "first");
+        assert!(session.frame(Size::USUAL, None).contains("first 1."));
+        check(&mut session);
+    }
+
+    #[test]
+    fn a_report_is_laid_out_once_for_each_width() {
+        with_report(|session| {
+            for key in [KeyCode::Down, KeyCode::End, KeyCode::Char('l'), KeyCode::Esc] {
+                session.press(key);
+                session.frame(Size::USUAL, None);
+            }
+            fail(session, "2a::re_election", "other");
+            session.frame(Size::USUAL, Some("3 s".into()));
+            session.frame(Size { rows: 40, ..Size::USUAL }, None);
+            assert_eq!(session.body_layouts.count, 1);
+
+            for size in [WIDE, Size::USUAL, WIDE] {
+                session.frame(size, None);
+            }
+            assert_eq!(session.body_layouts.count, 2);
+
+            fail(session, "2a::vote_table", "second");
+            assert!(session.frame(WIDE, None).contains("second 1."));
+            assert_eq!(session.body_layouts.count, 3);
+        });
+    }
+
+    #[test]
+    fn a_frame_is_drawn_again_only_after_a_change() {
+        with_report(|session| {
+            // Drawing would lay the pane out again.
+            session.pane_layouts.clear();
+            session.frame(Size::USUAL, None);
+            assert_eq!(session.pane_layouts.count, 1);
+
+            assert!(session.frame(Size::USUAL, Some("3 s".into())).contains("Grading... 3 s"));
+            session.press(KeyCode::End);
+            assert!(session.frame(Size::USUAL, Some("3 s".into())).contains("first 50."));
+            assert_eq!(session.pane_layouts.count, 2);
+        });
+    }
 }

@@ -90,7 +90,8 @@ impl<'a> Guide<'a> {
     }
 
     fn text(&self) -> String {
-        self.screen().text(usize::MAX)
+        let screen = self.screen();
+        screen.text(&screen.body.laid_out(usize::MAX), usize::MAX)
     }
 }
 
