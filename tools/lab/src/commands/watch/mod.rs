@@ -11,7 +11,6 @@ mod files;
 mod guide;
 mod job;
 mod keys;
-mod layouts;
 mod round;
 mod scheduler;
 mod session;

@@ -8,7 +8,6 @@ use labgrading::{Catalog, Test};
 
 use super::guide::Guide;
 use super::job::Job;
-use super::layouts::Layouts;
 use crate::commands::hint::{self, Interface, Request};
 use crate::error::Error;
 use crate::kit::Kit;
@@ -63,10 +62,12 @@ pub(super) struct Session<'a> {
     scroll: usize,
     height: usize,
     jobs: BTreeMap<&'static str, Job>,
-    /// The screen's body, by width. These outlast other panes, and the results of other tests.
-    body_layouts: Layouts<usize>,
-    /// The text of the current pane.
-    pane_layouts: Layouts<Size>,
+    /// Lays out the screen's body for a width. For a report, that takes far longer than a frame.
+    lay_out: fn(&WatchBody, usize) -> String,
+    /// Its results, by width. They outlast other panes, and the results of other tests.
+    body_layouts: BTreeMap<usize, String>,
+    /// The text of the current pane, by the size of the terminal.
+    pane_layouts: BTreeMap<Size, String>,
     /// The last frame, until something in it may have changed.
     frame: Option<Frame>,
 }
@@ -90,8 +91,9 @@ impl<'a> Session<'a> {
             scroll: 0,
             height: 0,
             jobs: BTreeMap::new(),
-            body_layouts: Layouts::new(),
-            pane_layouts: Layouts::new(),
+            lay_out: WatchBody::laid_out,
+            body_layouts: BTreeMap::new(),
+            pane_layouts: BTreeMap::new(),
             frame: None,
         }
     }
@@ -333,9 +335,12 @@ impl<'a> Session<'a> {
             keys = format!("q quit  {keys}");
         }
         let width = size.columns;
-        let text = self.pane_layouts.get(size, || match self.pane {
+        let text = self.pane_layouts.entry(size).or_insert_with(|| match self.pane {
             Pane::Main => {
-                let body = self.body_layouts.get(width, || self.screen.body.laid_out(width));
+                let body = self
+                    .body_layouts
+                    .entry(width)
+                    .or_insert_with(|| (self.lay_out)(&self.screen.body, width));
                 self.screen.text(body, width)
             }
             Pane::Text(ref text) | Pane::Task(ref text) => terminal::fitted(text, width),
@@ -394,6 +399,7 @@ fn moved<'a>(
 
 #[cfg(test)]
 mod tests {
+    use std::cell::Cell;
     use std::collections::BTreeSet;
 
     use labgrading::Evidence;
@@ -406,6 +412,11 @@ mod tests {
     use crate::students::sample_catalog;
 
     const WIDE: Size = Size { columns: 120, rows: 24 };
+
+    thread_local! {
+        /// How often this test has laid out a body.
+        static LAYOUTS: Cell<usize> = const { Cell::new(0) };
+    }
 
     fn version() -> Version {
         Version { sources: [("2".into(), vec!["hash".into()])].into(), ..Version::default() }
@@ -429,6 +440,11 @@ mod tests {
         guide.save(version(), SavedGrades::default());
         guide.choose(catalog.test("2a::vote_table"));
         let mut session = Session::new(&catalog, &kit, guide);
+        LAYOUTS.set(0);
+        session.lay_out = |body, width| {
+            LAYOUTS.set(LAYOUTS.get() + 1);
+            body.laid_out(width)
+        };
         fail(&mut session, "2a::vote_table", "first");
         assert!(session.frame(Size::USUAL, None).contains("first 1."));
         check(&mut session);
@@ -444,16 +460,16 @@ mod tests {
             fail(session, "2a::re_election", "other");
             session.frame(Size::USUAL, Some("3 s".into()));
             session.frame(Size { rows: 40, ..Size::USUAL }, None);
-            assert_eq!(session.body_layouts.count, 1);
+            assert_eq!(LAYOUTS.get(), 1);
 
             for size in [WIDE, Size::USUAL, WIDE] {
                 session.frame(size, None);
             }
-            assert_eq!(session.body_layouts.count, 2);
+            assert_eq!(LAYOUTS.get(), 2);
 
             fail(session, "2a::vote_table", "second");
             assert!(session.frame(WIDE, None).contains("second 1."));
-            assert_eq!(session.body_layouts.count, 3);
+            assert_eq!(LAYOUTS.get(), 3);
         });
     }
 
@@ -463,12 +479,11 @@ mod tests {
             // Drawing would lay the pane out again.
             session.pane_layouts.clear();
             session.frame(Size::USUAL, None);
-            assert_eq!(session.pane_layouts.count, 1);
+            assert!(session.pane_layouts.is_empty());
 
             assert!(session.frame(Size::USUAL, Some("3 s".into())).contains("Grading... 3 s"));
             session.press(KeyCode::End);
             assert!(session.frame(Size::USUAL, Some("3 s".into())).contains("first 50."));
-            assert_eq!(session.pane_layouts.count, 2);
         });
     }
 }
