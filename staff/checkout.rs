@@ -20,10 +20,10 @@ fn the_labs_are_written() {
     if let Some(stage) = catalog.stages.iter().filter(|stage| !stage.is_further).find(is_unfinished) {
         panic!(
             "{} is the unfinished skeleton that students start from,\n\
-             so the graded tests cannot pass. Use one of these commands:\n\n  \
-             cargo test --features solution   test the kit with the reference solution\n  \
-             cargo lab test                   grade your own work\n  \
-             cargo lab release ../my-labs     write a kit in which `cargo test` grades\n",
+             so the graded tests cannot pass. Use one of these commands.\n\n\
+             To test the kit with the reference solution:\n  cargo test --features solution\n\
+             To grade your own work:\n  cargo lab test\n\
+             To write a kit in which `cargo test` grades:\n  cargo lab release ../my-labs\n",
             stage.file
         );
     }

@@ -52,45 +52,8 @@ pub(crate) fn shortened(names: &[impl AsRef<str>]) -> String {
     }
 }
 
-/// Quotes a path for this platform's shell.
-pub(crate) fn quoted(path: &Path) -> String {
-    quoted_for(cfg!(windows), &path.to_string_lossy())
-}
-
-/// Quotes the value of an option such as `--only=`, which may start with a dash.
-pub(crate) fn quoted_word(word: &str) -> String {
-    escaped(cfg!(windows), word)
-}
-
-fn quoted_for(is_windows: bool, path: &str) -> String {
-    escaped(is_windows, &format!("{}{path}", if path.starts_with('-') { "./" } else { "" }))
-}
-
-fn escaped(is_windows: bool, path: &str) -> String {
-    let is_plain =
-        |letter: char| letter.is_alphanumeric() || "/._-:".contains(letter) || (is_windows && letter == '\\');
-    match path {
-        _ if path.chars().all(is_plain) => path.into(),
-        // A final backslash would escape the quote.
-        _ if is_windows => format!("\"{}\"", path.trim_end_matches('\\')),
-        _ => format!("'{}'", path.replace('\'', r"'\''")),
-    }
-}
-
 /// A path, relative to the current folder if it is inside it.
 pub(crate) fn near(path: &Path) -> &Path {
     let here = std::env::current_dir().ok();
     here.and_then(|here| path.strip_prefix(here).ok()).unwrap_or(path)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_path_is_quoted_for_the_platforms_shell() {
-        let paths = [r"C:\out", r"O'Neil 2\", "-x"];
-        assert_eq!(paths.map(|path| quoted_for(true, path)), [r"C:\out", "\"O'Neil 2\"", "./-x"]);
-        assert_eq!(paths.map(|path| quoted_for(false, path)), [r"'C:\out'", r"'O'\''Neil 2\'", "./-x"]);
-    }
 }

@@ -7,6 +7,7 @@ use lab::kit::pristine::{self, ORIGINAL};
 use lab::kit::{Kit, answers};
 use lab::terminal::{STRONG, painted, put};
 use lab::{Error, commands};
+use laboutput::internal::quoted;
 use labrelease::{Files, note_on_answers};
 
 /// The files of the student kit, with their paths.
@@ -57,7 +58,7 @@ fn write(folder: &Path, place: &Path, files: &Files) -> Result<(), Error> {
     let (what, enter) = if is_here {
         ("This folder".into(), String::new())
     } else {
-        (folder.display().to_string(), format!("  cd {}\n", folder.display()))
+        (folder.display().to_string(), format!("  cd {}\n", quoted(folder)))
     };
     let note = note_on_answers(files);
     put(format_args!(

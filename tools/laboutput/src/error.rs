@@ -4,6 +4,8 @@ use std::fmt::{self, Display};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use crate::paths::shown;
+
 /// A file operation that failed.
 #[derive(Debug)]
 pub struct Error {
@@ -21,7 +23,7 @@ impl Error {
 
 impl Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "cannot {} {}: {}", self.verb, self.path.display(), self.cause)
+        write!(f, "cannot {} {}: {}", self.verb, shown(&self.path), self.cause)
     }
 }
 

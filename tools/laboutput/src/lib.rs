@@ -7,9 +7,16 @@
 mod error;
 mod file;
 mod folder;
+mod paths;
 mod signature;
 
 pub use self::error::Error;
 pub use self::file::{back_up, resolved, write, write_atomically};
 pub use self::folder::Folder;
 pub use self::signature::Kind;
+
+/// For the kit's own crates. Any release may change these items.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::paths::{quoted, quoted_word, shown};
+}

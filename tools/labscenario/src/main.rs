@@ -9,6 +9,7 @@ use clap::{Parser, Subcommand};
 use labgrading::text::decode;
 use labgrading::{Class, early_exit};
 use laboutput::Kind;
+use laboutput::internal::quoted;
 use labrpc::Recording;
 use labscenario::{
     Action, BYTES_MAX, ClockReading, Conclusion, Ending, Execution, Outcome, Runner, Scenario, Search, Skip,
@@ -72,7 +73,8 @@ enum Mode {
         #[arg(long)]
         sources: Option<PathBuf>,
     },
-    /// Search for a scenario that fails. Prints lines that begin with `progress: `, and then the report
+    /// Search for a scenario that fails. Prints lines that begin with `progress: `, then the report, and
+    /// then lines that begin with `command: `, which must not be wrapped
     Search {
         #[command(flatten)]
         search: Search,
@@ -180,7 +182,7 @@ fn check(
                 eprintln!("warning: skipped `{}` on line {}: {reason}", step.action.verb(), step.line);
             }
         }
-        let replay = format!("  replay    cargo lab play {}{options}", quoted(&file));
+        let replay = format!("  replay    cargo lab play {}{options}", quoted(Path::new(&file)));
         let finish = scenario.steps.iter().zip(outcomes).filter(|(step, _)| step.action == Action::Finish);
         let end =
             finish.filter_map(|(_, outcome)| outcome.fired.clone().ok()).min().unwrap_or(scenario.duration);
@@ -197,7 +199,7 @@ fn check(
             None if skipped(outcomes) == 0 => format!("PASS {run}"),
             None if is_inconclusive(outcomes) => format!(
                 "INCONCLUSIVE {run}\n  No rule was violated, but a fault was skipped, so the bug may still be there.\n  \
-                 Run cargo lab search again."
+                 Run `cargo lab search` again."
             ),
             None if strict => format!(
                 "FAIL {run}  ({count})\n  No rule was violated, but --strict requires every action to run.\n{replay}"
@@ -232,8 +234,8 @@ fn search(search: &Search, out: Option<String>, options: &str) -> Result<ExitCod
         let file = out.unwrap_or_else(|| file_for(scenario));
         laboutput::write(file.as_ref(), Kind::Scenario, scenario.as_bytes())
             .map_err(|error| format!("{error}; choose another file with --out"))?;
-        let play = format!("cargo lab play {}{options}", quoted(&file));
-        print(&format!("  replay    {play}\n  retest    {play} --retest"));
+        let play = format!("cargo lab play {}{options}", quoted(Path::new(&file)));
+        print(&format!("command:   replay    {play}\ncommand:   retest    {play} --retest"));
     }
     Ok(match ending {
         Ending::Exhausted => ExitCode::SUCCESS,
@@ -258,18 +260,6 @@ fn file_for(scenario: &str) -> String {
     let mut names = (1_u64..).map(|number| format!("search-{number}.scenario"));
     let is_same = |old: Vec<u8>| Kind::Scenario.verify(&old).unwrap_or(old) == scenario.as_bytes();
     names.find(|name| fs::read(name).ok().is_none_or(is_same)).expect("the range is endless")
-}
-
-/// Quotes a file name so that a shell reads it as one word, and not as an option.
-fn quoted(file: &str) -> String {
-    let is_plain =
-        |letter: char| letter.is_alphanumeric() || "._-:".contains(letter) || std::path::is_separator(letter);
-    match file {
-        _ if file.starts_with('-') => quoted(&format!("./{file}")),
-        _ if file.chars().all(is_plain) => file.into(),
-        _ if cfg!(windows) => format!("\"{file}\""),
-        _ => format!("'{}'", file.replace('\'', r"'\''")),
-    }
 }
 
 /// Runs a scenario and reports its result, even if the run ends the process.

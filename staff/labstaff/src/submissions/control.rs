@@ -16,6 +16,7 @@ use lab::students::labs;
 use labgrading::{Class, SeedRange, Test};
 use lablauncher::code::reference_of;
 use laboutput::Folder;
+use laboutput::internal::quoted;
 use labworktree::Overlay;
 use serde::{Deserialize, Serialize};
 
@@ -23,7 +24,7 @@ use super::plan::{PLAN, Plan};
 use super::reference::as_students;
 use super::report::Report;
 use crate::folder::entries;
-use crate::stderr::{folded, near, quoted, say, shortened};
+use crate::stderr::{folded, near, say, shortened};
 
 /// The version marker of a control file.
 pub(super) const SCHEMA: &str = "raftlab/control/1";

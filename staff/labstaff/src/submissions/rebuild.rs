@@ -7,6 +7,7 @@ use lab::build::Binaries;
 use lab::kit::{Code, Kit};
 use lab::students::labs;
 use labgrading::{Catalog, Test};
+use laboutput::internal::quoted;
 use labworktree::WorkTree;
 
 use super::discover;
@@ -14,7 +15,6 @@ use super::grader::Grader;
 use super::hidden_seeds::Secret;
 use super::plan::Plan;
 use super::submission::Submission;
-use crate::stderr::quoted;
 
 /// Builds `tests` with the submission at `path`, for a replay.
 pub(crate) fn build(

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use labgrading::Class;
+use laboutput::internal::{quoted, quoted_word};
 
 use super::branches;
 use super::build_doubt::{BuildDoubt, newer};
@@ -10,7 +11,7 @@ use super::hidden_seeds::KEPT;
 use super::outcome::Status;
 use super::plan::{EVERYTHING, Plan};
 use super::report::Report;
-use crate::stderr::{folded, near, quoted, quoted_word, shortened};
+use crate::stderr::{folded, near, shortened};
 
 /// One paragraph for each reason to review the submission `name`, with the command that regrades it.
 pub(crate) fn notes(plan: &Plan, out: &Path, name: &str, report: &Report) -> Vec<String> {
@@ -124,6 +125,6 @@ impl Regrade<'_> {
         let folder = self.plan.assignment.as_ref().map_or("DIR".into(), |all| quoted(Path::new(&all.folder)));
         let secret = secret.map(|file| format!(" --secret {}", quoted(file))).unwrap_or_default();
         let (options, out, name) = (options.trim(), quoted(out), quoted_word(self.name));
-        format!("    {cargo} lab grade {folder} {options} \\\n      --out {out}{secret} --only={name}")
+        format!("    {cargo} lab grade {folder} {options} --out {out}{secret} --only={name}")
     }
 }

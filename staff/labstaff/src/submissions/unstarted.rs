@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use labgrading::Class;
+use laboutput::internal::quoted;
 
 use super::outcome::Status;
 use super::plan::{EVERYTHING, Plan};
 use super::report::Report;
-use crate::stderr::{folded, quoted};
+use crate::stderr::folded;
 
 /// The warning, with the command that leaves those stages out; `None` if there are none, or if stages were named.
 pub(crate) fn warning(plan: &Plan, out: &Path, reports: &[Report]) -> Option<String> {
@@ -34,10 +35,7 @@ pub(crate) fn warning(plan: &Plan, out: &Path, reports: &[Report]) -> Option<Str
         plan.assignment.as_ref().map_or("DIR".into(), |assignment| quoted(Path::new(&assignment.folder)));
     let stages = if started.is_empty() { "STAGES".into() } else { started.join(" ") };
     let late = if plan.late.is_empty() { "" } else { " --metadata FILE" };
-    Some(format!(
-        "{text}\n    cargo lab grade {folder} {stages} \\\n      --out {}{options}{late}",
-        quoted(out)
-    ))
+    Some(format!("{text}\n    cargo lab grade {folder} {stages} --out {}{options}{late}", quoted(out)))
 }
 
 fn is_unstarted(report: &Report, stage: &str) -> bool {

@@ -125,7 +125,7 @@ pub(super) fn next(
     {
         rest += &match interface {
             Interface::Command => {
-                format!("\nFor an outline of {subject}: cargo lab hint {}::task_{task}\n", test.stage())
+                format!("\nFor an outline of {subject}:\n  cargo lab hint {}::task_{task}\n", test.stage())
             }
             Interface::Watch => {
                 format!("\nPress t for the hints on {subject}, which include an outline of its code.\n")

@@ -96,12 +96,12 @@ pub fn search(kit: &Kit, arguments: &SearchArguments, runner: Option<Runner>) ->
         }
     };
     terminal::exit_on_closed_pipe_with(code);
-    terminal::put(terminal::fitted(&report, terminal::width()));
+    terminal::put(report);
     error.lines().for_each(terminal::say);
     Ok(code)
 }
 
-/// Shows the progress of a search until it ends, and returns its report.
+/// Shows the progress of a search until it ends, and returns its report, fitted to the terminal.
 fn follow(child: &mut Child) -> Result<String, Error> {
     let output = BufReader::new(child.stdout.take().expect("its output is piped"));
     let (sender, lines) = mpsc::channel();
@@ -114,9 +114,12 @@ fn follow(child: &mut Child) -> Result<String, Error> {
                 let _ = child.kill();
                 return Err(Error::Interrupted("interrupted; there is no verdict".into()));
             }
-            Ok(line) => match line.strip_prefix("progress: ") {
-                Some(text) => progress.say(text),
-                None => report.extend([&line, "\n"]),
+            Ok(line) => match line.split_once(": ") {
+                Some(("progress", text)) => progress.say(text),
+                // With a line break in it, a command could not be pasted.
+                Some(("command", text)) => report.extend([text, "\n"]),
+                _ if line.is_empty() => report.push('\n'),
+                _ => report += &terminal::fitted(&line, terminal::width()),
             },
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return Ok(report),

@@ -252,7 +252,7 @@ fn score(manifest: &Manifest, last: &SavedGrades) -> String {
     let (tested, untested): (Vec<_>, Vec<_>) =
         manifest.stages.iter().partition(|stage| last.of_stage(&stage.id).next().is_some());
     if tested.is_empty() {
-        return "No test has run in this kit yet. To see your score, run cargo lab test.\n".into();
+        return "No test has run in this kit yet. To see your score, run `cargo lab test`.\n".into();
     }
     let (points, possible) =
         tested.iter().fold((0, 0), |sum, stage| (sum.0 + stage.points, sum.1 + stage.max_points));
@@ -268,7 +268,7 @@ fn score(manifest: &Manifest, last: &SavedGrades) -> String {
         );
     }
     if !manifest.is_up_to_date {
-        text.push_str("\nYour files have changed since then: run cargo lab test, then submit again.");
+        text.push_str("\nYour files have changed since then: run `cargo lab test`, then submit again.");
     }
     text + "\n"
 }

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use labgrading::{Catalog, Test};
+use laboutput::internal::quoted;
 
 use super::run_kind::RunKind;
 use super::select_run::{Part, RecordedRun, recorded};
@@ -104,7 +105,11 @@ pub fn trace_with(
     let (packed, trace) = recorded(catalog, kit, &arguments.run, build, runner)?;
     if let Some(file) = &arguments.save {
         save.iter().try_for_each(|file| packed.export(file))?;
-        put(format_args!("saved the run to {}; open it with cargo lab play {0}\n", file.display()));
+        put(format_args!(
+            "saved the run to {}; to open it:\n  cargo lab play {}\n",
+            file.display(),
+            quoted(file)
+        ));
     } else if let Some(file) = &arguments.shiviz {
         Output::Recording.write(file, picture::shiviz(&trace))?;
         put(format_args!("wrote the ShiViz log to {}\n", file.display()));

@@ -26,6 +26,7 @@ use std::sync::LazyLock;
 
 use labgrading::text::{Encoding, decode};
 use labgrading::{Catalog, Hints, Lab, Test, source_hash, sources_under};
+use laboutput::internal::quoted;
 
 use crate::error::Error;
 use crate::lint::{self, MisnamedFiles};
@@ -120,8 +121,9 @@ fn overwritten(path: &str, output: Output) -> Error {
     Error::Usage(match output {
         Output::Submission => format!(
             "{path} was overwritten by `cargo lab submit`\nIt is now an archive with your code in it. Do not save it in \
-             an editor.\nTo recover your code, run these in the kit's folder:\n  mv {path} recovered.tar.gz\n  \
-             tar -xzmf recovered.tar.gz {path}"
+             an editor.\nTo recover your code, move it to the kit's folder, rename it to\nrecovered.tar.gz, and run this there:\n  \
+             tar -xzmf recovered.tar.gz {}",
+            quoted(Path::new(path))
         ),
         _ => format!(
             "{path} was overwritten by a command's output\nRestore it from Git, your editor's history, or your last submission."

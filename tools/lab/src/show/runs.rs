@@ -24,7 +24,7 @@ pub(crate) fn replay(run: &TestRun, width: usize) -> Result<String, Error> {
         let rows = Vec::from_iter(trace::events(&whole));
         let skipped = rows.len().saturating_sub(EVENTS_SHOWN);
         if skipped > 0 {
-            text.push_str(&format!("... {skipped} earlier events; cargo lab trace shows them all\n"));
+            text.push_str(&format!("... {skipped} earlier events; `cargo lab trace` shows them all\n"));
         }
         text.push_str(&trace::table(&whole, &rows[skipped..], width));
     }

@@ -5,6 +5,7 @@ use labtrace::report::Report;
 
 use super::changes;
 use super::warnings::and_more;
+use crate::run::next_step::offer_stages;
 use crate::run::saved_grades::{Changes, SavedGrades};
 use crate::terminal::{BAD, DULL, GOOD, STRONG, clipped, fitted, painted, rendered};
 
@@ -49,7 +50,8 @@ pub(crate) enum WatchBody {
 impl WatchBody {
     pub(crate) fn laid_out(&self, width: usize) -> String {
         match self {
-            WatchBody::Report(report) => rendered(report, width),
+            // A report leaves its commands for the terminal to wrap, but the interactive screen would cut them off.
+            WatchBody::Report(report) => fitted(&rendered(report, width), width),
             WatchBody::Error(text) | WatchBody::Guidance(text) => fitted(text, width),
         }
     }
@@ -116,11 +118,9 @@ pub(crate) fn watched(screen: &WatchScreen<'_>) -> String {
     let facts = String::from_iter(
         [screen.regression(), screen.waiting()].into_iter().flatten().map(|fact| fact + "\n"),
     );
-    let offers = String::from_iter(screen.offers.iter().map(|Stage { id, title, .. }| {
-        format!("\n      cargo lab watch {id} starts an optional stage: {title}")
-    }));
+    let offers = offer_stages(&screen.offers, |id| format!("cargo lab watch {id}"));
     format!(
-        "{heading}\n{facts}{}{}\n{}{offers}\n\nPress q to quit. Saving a file reruns the tests.\n",
+        "{heading}\n{facts}{}{}\n{}\n{offers}\nPress q to quit. Saving a file reruns the tests.\n",
         watch_warnings(&screen.warnings),
         changes(&screen.changes, CHANGES_SHOWN, usize::MAX),
         screen.with_banner(&screen.body.laid_out(usize::MAX), usize::MAX).trim_end(),

@@ -1,9 +1,10 @@
 //! Builds the command lines suggested in messages. They target the right cluster from any folder in the kit.
 
 use std::fmt::Write as _;
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
+
+use laboutput::internal::quoted;
 
 use crate::os::files::default_cluster;
 
@@ -49,43 +50,4 @@ pub(crate) fn command(arguments: &str) -> String {
 
 fn absolute(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.into())
-}
-
-/// Quotes a path so that a shell reads it as one word.
-fn quoted(path: &Path) -> String {
-    let bytes = path.as_os_str().as_bytes();
-    let is_plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"/._-+=:,@%".contains(byte);
-    match path.to_str() {
-        Some(text) if bytes.iter().all(is_plain) => text.into(),
-        Some(text) if !text.chars().any(char::is_control) => format!("'{}'", text.replace('\'', r"'\''")),
-        // Escape control characters, which would affect the terminal, and bytes that are not valid UTF-8.
-        _ => {
-            let mut text = "$'".to_owned();
-            for byte in bytes {
-                match byte {
-                    byte if is_plain(byte) => text.push(char::from(*byte)),
-                    byte => _ = write!(text, r"\{byte:03o}"),
-                }
-            }
-            text + "'"
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::ffi::OsStr;
-    use std::process::Command;
-
-    use super::*;
-
-    #[test]
-    fn a_shell_reads_every_path_as_one_word() {
-        for path in [&b"/a/b-1.c"[..], b"/a b/$HOME", b"/it's \"mine\"", "/größe".as_bytes(), b"/\xff\n7'\\"]
-        {
-            let word = quoted(Path::new(OsStr::from_bytes(path)));
-            let shell = Command::new("bash").args(["-c", &format!("printf %s {word}")]).output();
-            assert_eq!(shell.expect("bash runs").stdout, path, "{word}");
-        }
-    }
 }

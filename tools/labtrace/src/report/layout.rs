@@ -28,7 +28,7 @@ const FURTHER_OUTLINE: usize = 7;
 pub enum Layout {
     /// A file or a pipe. Prose wraps at 80 columns. Rows, commands and paths stay whole, for `grep` and for copying.
     File,
-    /// A terminal with this many columns, which no line exceeds.
+    /// A terminal with this many columns. Only a command can exceed them, because it must stay whole for copying.
     Terminal(usize),
 }
 
@@ -206,11 +206,13 @@ impl Page {
     fn section(&mut self, Section { kind, title, rows }: &Section) {
         if *kind != SectionKind::Observed {
             let start = format!("{:<10}", label(*kind));
-            match (rows.is_empty() && !kind.is_command())
-                || matches!(kind, SectionKind::Code | SectionKind::Follower)
-            {
-                true => self.prose(&start, title, start.len()),
-                false => self.row(&start, title, start.len()),
+            if kind.is_command() {
+                // With a line break in it, the command could not be pasted.
+                self.push(&format!("{start}{title}"));
+            } else if rows.is_empty() || matches!(kind, SectionKind::Code | SectionKind::Follower) {
+                self.prose(&start, title, start.len());
+            } else {
+                self.row(&start, title, start.len());
             }
             // A proof is laid out for the full width.
             self.margin = if *kind == SectionKind::Proof { LABEL_INDENT } else { ROW_INDENT };

@@ -41,11 +41,13 @@ fn report() -> Report {
 }
 
 #[test]
-fn no_line_exceeds_a_terminal_and_only_log_entries_give_way() {
+fn only_a_command_exceeds_a_terminal_and_only_log_entries_give_way() {
     let mut report = report();
     for width in 20..200 {
         let text = report.render(Layout::Terminal(width));
-        assert!(text.lines().all(|line| line.chars().count() <= width), "{width}:\n{text}");
+        let (rest, command) = text.split_once("  replay    ").unwrap();
+        assert!(rest.lines().all(|line| line.chars().count() <= width), "{width}:\n{text}");
+        assert_eq!(command, format!("{}\n", report.section(SectionKind::Replay).unwrap().title));
     }
     report.sections.retain(|section| section.kind != SectionKind::Servers);
     let letters = |layout| String::from_iter(report.render(layout).split_whitespace());

@@ -47,7 +47,7 @@ A submission with its own messages is scored out of fewer points; every format s
 For a gradebook, specify the file and the column. The points are scaled to the column's maximum. A submission is \
 matched by the ID and the name in its file name, or else by a name that is exact and unique. If there is any \
 doubt, its cell is left unchanged:
-  cargo lab export canvas OUT --gradebook in.csv --column 'Lab 2' >out.csv
+  cargo lab export canvas OUT --gradebook in.csv --column \"Lab 2\" >out.csv
 
 With --feedback, each student's feedback is also written to a zip archive, under the name of their submission in the \
 download. Upload it with \"Re-Upload Submissions\" in Canvas, or \"Upload multiple feedback files in a \

@@ -15,6 +15,7 @@ use lab::os::compiler_version;
 use labgrading::{Catalog, Test, bytes_hash};
 use lablauncher::code;
 use laboutput::Folder;
+use laboutput::internal::quoted;
 use labrelease::student_kit::version;
 use labworktree::{WorkTree, read_kit};
 
@@ -173,7 +174,8 @@ impl<'a> Class<'a> {
         pace.end();
         self.run_control(grader, shard).map_err(|error| pace.ended(error, out.path()))?;
         if shard != Shard::WHOLE {
-            let (Shard { number, of }, out) = (shard, near(out.path()).display());
+            let Shard { number, of } = shard;
+            let out = quoted(near(out.path()));
             say(&format!(
                 "shard {number}/{of} is graded. Once all shards are done, run\n  cargo lab collect {out}"
             ));

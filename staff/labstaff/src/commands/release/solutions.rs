@@ -5,9 +5,10 @@ use std::path::Path;
 use lab::Error;
 use lab::students::{is_of_module, labs, modules};
 use labgrading::find_todos;
+use laboutput::internal::quoted;
 use labrelease::Files;
 
-use crate::stderr::{self, quoted};
+use crate::stderr;
 
 /// The students' modules in which `new` leaves less to write than `old`.
 pub(super) fn added(old: &Files, new: &Files) -> Vec<&'static str> {

@@ -55,8 +55,9 @@ pub(super) fn advice(old: &Files, new: &Files) -> String {
          report conflicts in their files. These commands keep their work:\n  \
          git clone KIT_URL ../new-kit\n  \
          cargo lab update ../new-kit\n  \
-         rm -rf ../new-kit\n  \
-         git add --all && git commit -m \"Update the kit\"\n",
+         git add --all\n  \
+         git commit -m \"Update the kit\"\n\
+         Afterwards, they can delete the folder ../new-kit.\n",
         changed.join("\n  ")
     )
 }

@@ -156,7 +156,10 @@ fn a_lab_that_is_not_due_is_reported_unless_it_was_named() {
     let course = ann_and_bob();
     let summary = |stages| course.grade(stages).and_then(|_| course.fill("")).unwrap().1;
     let warning = summary("");
-    assert!(warning.contains("has not started lab 3,") && warning.contains(" 2a 2b 2c 2d \\"), "{warning}");
+    assert!(
+        warning.contains("has not started lab 3,") && warning.contains(" 2a 2b 2c 2d --out "),
+        "{warning}"
+    );
     assert!(!summary("2a 3a").contains("warning"));
 }
 

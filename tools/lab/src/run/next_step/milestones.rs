@@ -20,7 +20,7 @@ impl Work<'_> {
             (&stage.id, stage.id.to_uppercase(), self.points(|test| test.stage() == stage.id));
         let mut text = format!(
             "{upper} is complete, with {points} of {points} points. Commit it:\n      \
-             git add . && git commit -m \"{upper}\"\n"
+             git add .\n      git commit -m \"{upper}\"\n"
         );
         if self.has_answers {
             text += &format!("Compare it with the model solution:\n      cargo lab answer {id}\n");
@@ -29,12 +29,10 @@ impl Work<'_> {
             text += &format!("Watch your cluster in a browser:\n      cargo lab play{suffix}\n");
         }
         if self.last.of_stage(id).any(|last| last.passed < MANY_SEEDS) {
-            text +=
-                &format!("Look for rare failures:\n      cargo lab test {id} --seeds {MANY_SEEDS}{suffix}\n");
+            text += &rare_failures(id, suffix);
         }
         if id == END_OF_CORE {
-            text += "Run your store as a real cluster, or take a quiz on your code:\n";
-            text += &format!("      cargo lab cluster{suffix}\n      cargo lab quiz\n");
+            text += &cluster_and_quiz(suffix);
         }
         text
     }
@@ -55,8 +53,8 @@ impl Work<'_> {
         }
         format!(
             "Every required stage is complete.\n\
-             Next: cargo lab test --seeds {MANY_SEEDS}{suffix} looks for rare failures\n      \
-             cargo lab submit packs your work for submission\n"
+             Next, look for rare failures:\n      cargo lab test --seeds {MANY_SEEDS}{suffix}\n\
+             Then pack your work for submission:\n      cargo lab submit\n"
         )
     }
 
@@ -65,10 +63,7 @@ impl Work<'_> {
         if self.own_stages().any(|stage| self.is_old(stage)) {
             return String::new();
         }
-        let line = |Stage { id, title, .. }: &Stage| {
-            format!("      cargo lab test {id}{suffix} starts an optional stage: {title}\n")
-        };
-        self.open_stages().into_iter().map(line).collect()
+        offer_stages(&self.open_stages(), |id| format!("cargo lab test {id}{suffix}"))
     }
 
     /// The end of the course: the points in each lab, and what is left to try.
@@ -84,16 +79,14 @@ impl Work<'_> {
                     &format!("      lab {}  {:<width$}  {points:>3} points  {names}\n", lab.id, lab.title);
             }
         }
-        text += "Commit your work. Then:\n      cargo lab submit packs it for submission\n";
+        text += "Commit your work, and pack it for submission:\n      cargo lab submit\n";
         if let Some(Stage { id, .. }) = self.own_stages().last() {
-            text +=
-                &format!("      cargo lab test {id} --seeds {MANY_SEEDS}{suffix} looks for rare failures\n");
+            text += &rare_failures(id, suffix);
         }
         if self.own_stages().any(|stage| stage.id == END_OF_CORE) {
-            text += &format!("      cargo lab cluster{suffix} runs your store as a real cluster\n");
-            text += "      cargo lab quiz asks what a small change to your code would break\n";
+            text += &cluster_and_quiz(suffix);
         }
-        text + "      cargo lab experiment tries Paxos, ZAB, caches, overload and locks\n"
+        text + "Try Paxos, ZAB, caches, overload and locks:\n      cargo lab experiment\n"
     }
 
     /// The stages that are the student's to write.
@@ -115,4 +108,27 @@ impl Work<'_> {
         let tests = self.catalog.tests.iter().filter(|test| is_meant(test) && self.last.is_judged(&test.id));
         tests.map(|test| test.points).sum()
     }
+}
+
+fn rare_failures(stage: &str, suffix: &str) -> String {
+    format!("Look for rare failures:\n      cargo lab test {stage} --seeds {MANY_SEEDS}{suffix}\n")
+}
+
+fn cluster_and_quiz(suffix: &str) -> String {
+    format!(
+        "Run your store as a real cluster, or take a quiz on your code:\n      \
+         cargo lab cluster{suffix}\n      cargo lab quiz\n"
+    )
+}
+
+/// A table of optional stages, each with the `command` that starts it. Empty if there are none.
+pub(crate) fn offer_stages(stages: &[&Stage], command: impl Fn(&str) -> String) -> String {
+    let Some(width) = stages.iter().map(|stage| stage.title.chars().count()).max() else {
+        return String::new();
+    };
+    let mut text = String::from("To start an optional stage:\n");
+    for Stage { id, title, .. } in stages {
+        text += &format!("      {} {title:<width$}  {}\n", id.to_uppercase(), command(id));
+    }
+    text
 }

@@ -14,6 +14,7 @@ pub(crate) use self::choice::{
     choose, failure, is_failure, is_general, is_task_started, responsible_task, starts_task,
     task_in_progress, teaches,
 };
+pub(crate) use self::milestones::offer_stages;
 pub(crate) use self::version::Version;
 use crate::error::Error;
 use crate::kit::prerequisites::builds_on;

@@ -268,5 +268,5 @@ fn optional_stages_are_not_begun_by_an_edit_nor_offered_if_they_are_given() {
     let work = with_given(work(&catalog, &grades, ""), &["2", "3"]);
     assert!(work.stage().is_none());
     let text = work.describe("");
-    assert!(text.contains("test 4a starts") && text.matches("optional").count() == 1, "{text}");
+    assert!(text.ends_with("optional stage:\n      4A sharding  cargo lab test 4a\n"), "{text}");
 }
