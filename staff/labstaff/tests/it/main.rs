@@ -6,6 +6,7 @@ mod cli;
 #[path = "../../../../tools/laboutput/tests/support/mod.rs"]
 mod foreign;
 mod imports;
+mod pasting;
 mod released;
 mod rules;
 mod seed_target;
