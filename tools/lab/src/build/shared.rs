@@ -12,6 +12,7 @@ use super::{Binaries, Build};
 use crate::error::Error;
 use crate::kit::{Code, Kit};
 use crate::os::disk;
+use crate::run::installed;
 
 /// Builds the binary that contains `test` with the student's code, unless a process with the same `run_id` has.
 ///
@@ -36,8 +37,9 @@ pub(crate) fn once_per_run(
         fs::read(&record).ok().and_then(|json| serde_json::from_slice::<(String, PathBuf, _)>(&json).ok());
     if let Some((_, program, untraced)) = recorded.filter(|(id, ..)| id == run_id) {
         let sources = [(test.lab().to_owned(), kit.source(Code::STUDENT, test.lab())?)].into();
+        let in_use = installed::mark_in_use(&program).into_iter().collect();
         let programs = [(test.stage().to_owned(), program)].into();
-        return Ok(super::binaries(kit, Code::STUDENT, sources, Build { programs, untraced }));
+        return Ok(super::binaries(kit, Code::STUDENT, sources, Build { programs, in_use, untraced }));
     }
     let binaries = super::stages(catalog, kit, &[test], Code::STUDENT, None)?;
     let program = binaries.program(test.stage()).to_string_lossy();

@@ -4,7 +4,7 @@
 //! diagnostics are discarded and it is built as written. Any errors then come from the plain code.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
+use std::fs::{self, File};
 use std::path::PathBuf;
 use std::process::Command;
 
@@ -24,6 +24,8 @@ const FEATURE: &str = "traced";
 pub(super) struct Build {
     /// By name.
     pub(super) programs: BTreeMap<String, PathBuf>,
+    /// The locks that keep those programs from being deleted, if they are copies.
+    pub(super) in_use: Vec<File>,
     /// The labs' packages that compile only without the attribute.
     pub(super) untraced: Vec<String>,
 }
@@ -76,7 +78,7 @@ pub(super) fn build<'a>(
         let text = fitted(&format!("warning: {}", why_untraced(package)), terminal::width());
         terminal::say(text.trim_end().replacen("warning:", &painted(DULL, "warning:"), 1));
     }
-    Ok(Build { programs, untraced })
+    Ok(Build { programs, in_use: Vec::new(), untraced })
 }
 
 /// The packages of the `labs` that can be traced.

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::env::consts::EXE_EXTENSION;
-use std::fs;
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use labgrading::Test;
 
@@ -16,6 +17,8 @@ use crate::students::up_to_lab;
 pub struct Binaries {
     /// Keyed by stage ID.
     pub(crate) programs: BTreeMap<String, PathBuf>,
+    /// The locks that keep those programs from being deleted, if they are copies.
+    pub(crate) _in_use: Arc<Vec<File>>,
     /// The labs that were requested but could not be built, each with the reason.
     pub(crate) unbuilt: BTreeMap<String, String>,
     /// The packages that compile only without `#[labrpc::traced]`.

@@ -8,7 +8,7 @@
 pub(crate) mod binaries;
 pub(crate) mod compile_error;
 pub mod grade;
-mod installed;
+pub(crate) mod installed;
 pub(crate) mod next_step;
 pub(crate) mod process;
 pub mod runner;
