@@ -4,18 +4,30 @@
 //! finds the marker can tell that a build was interrupted, and that files written since it began may be incomplete.
 //! Cargo rebuilds most such files automatically, so everything is kept at first. If the build then fails in a way
 //! that the student's code does not explain, all of those files are removed and rebuilt.
+//!
+//! A build also holds a file lock, which ends with its process. So the marker of a live build is never taken for that of a
+//! dead one: the next build waits for the lock before it looks.
 
-use std::fs;
+use std::fs::{self, File, TryLockError};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::thread;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::error::Error;
 use crate::os::disk::TIME_RESOLUTION;
 use crate::os::process_group;
+use crate::terminal::interrupt;
+use crate::terminal::progress::Progress;
 
 /// The name of the marker file in cargo's target folder.
 const MARK: &str = "lab-building";
+
+/// The name of the lock file beside it. It is never removed, because two builds could then lock different files.
+const LOCK: &str = "lab-building.lock";
+
+/// How often a build that waits for the lock checks for Ctrl-C.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The marker for a build in progress.
 pub(super) struct Mark {
@@ -23,18 +35,21 @@ pub(super) struct Mark {
     since: SystemTime,
     /// True if the marker already existed, because an earlier build was interrupted.
     pub(super) was_found: bool,
+    _lock: File,
 }
 
 impl Mark {
-    /// Creates the marker. If one already exists, waits for the build that created it and keeps its timestamp.
+    /// Waits for any other build, and creates the marker. If an interrupted build has left one, keeps its timestamp.
     pub(super) fn set(target: &Path) -> Result<Mark, Error> {
+        fs::create_dir_all(target).map_err(|error| Error::file("create", target, &error))?;
+        let lock = lock(&target.join(LOCK))?;
+        // The compilers of a killed command can outlive its lock.
         if let Some((_, Some(group))) = read(target) {
             process_group::wait_for(group);
         }
         let left = read(target);
         let since = left.map_or_else(SystemTime::now, |(since, _)| since);
-        let mark = Mark { target: target.to_owned(), since, was_found: left.is_some() };
-        fs::create_dir_all(target).map_err(|error| Error::file("create", target, &error))?;
+        let mark = Mark { target: target.to_owned(), since, was_found: left.is_some(), _lock: lock };
         mark.write("")?;
         Ok(mark)
     }
@@ -56,7 +71,8 @@ impl Mark {
 
     /// Removes everything written since the first interrupted build began.
     pub(super) fn clean(&self) -> Result<(), Error> {
-        remove_since(&self.target, self.since - TIME_RESOLUTION, &self.path())
+        // A work tree in `lab` has its own target folder and its own marker.
+        remove_since(&self.target, self.since - TIME_RESOLUTION, &[MARK, LOCK, "lab"])
     }
 
     fn write(&self, group: &str) -> Result<(), Error> {
@@ -68,6 +84,22 @@ impl Mark {
     fn path(&self) -> PathBuf {
         self.target.join(MARK)
     }
+}
+
+/// Takes the lock at `path`, unless the file system has no locks.
+fn lock(path: &Path) -> Result<File, Error> {
+    let file = File::options().write(true).create(true).truncate(false).open(path);
+    let file = file.map_err(|error| Error::file("create", path, &error))?;
+    let mut progress = None;
+    // A blocking call would not notice Ctrl-C.
+    while let Err(TryLockError::WouldBlock) = file.try_lock() {
+        if interrupt::requested() {
+            return Err(Error::Interrupted("interrupted while waiting to build; nothing was graded".into()));
+        }
+        progress.get_or_insert_with(|| Progress::new("waiting for the build of another `cargo lab` command"));
+        thread::sleep(POLL_INTERVAL);
+    }
+    Ok(file)
 }
 
 /// Reads the marker: the start time and the process group of the build. If the marker is only partly written, falls
@@ -82,21 +114,20 @@ fn read(target: &Path) -> Option<(SystemTime, Option<u32>)> {
     Some((since, words.next().and_then(|group| group.parse().ok())))
 }
 
-/// Removes the files in `folder` that were modified after `since`, except `but`.
-fn remove_since(folder: &Path, since: SystemTime, but: &Path) -> Result<(), Error> {
+/// Removes the files in `folder` that were modified after `since`, except in its entries called `but`.
+fn remove_since(folder: &Path, since: SystemTime, but: &[&str]) -> Result<(), Error> {
     let unreadable = |error| Error::file("read", folder, &error);
     for entry in fs::read_dir(folder).map_err(unreadable)? {
         let entry = entry.map_err(unreadable)?;
         let path = entry.path();
-        // A nested work tree has its own target folder and its own marker.
-        if path.ends_with("lab") && entry.file_type().is_ok_and(|kind| kind.is_dir()) && is_top(folder, but) {
+        if but.iter().any(|name| entry.file_name() == *name) {
             continue;
         }
         // A file that is already gone need not be removed.
         let Ok(metadata) = path.symlink_metadata() else { continue };
         if metadata.is_dir() {
-            remove_since(&path, since, but)?;
-        } else if path != but && metadata.modified().is_ok_and(|modified| modified >= since) {
+            remove_since(&path, since, &[])?;
+        } else if metadata.modified().is_ok_and(|modified| modified >= since) {
             match remove(&path) {
                 // Windows cannot delete a running program, such as this one. A program that runs must be complete.
                 Err(_) if path.extension().is_some_and(|extension| extension == "exe") => {}
@@ -105,11 +136,6 @@ fn remove_since(folder: &Path, since: SystemTime, but: &Path) -> Result<(), Erro
         }
     }
     Ok(())
-}
-
-/// True for the target folder itself, which contains the marker.
-fn is_top(folder: &Path, mark: &Path) -> bool {
-    mark.parent() == Some(folder)
 }
 
 fn remove(path: &Path) -> Result<(), Error> {
@@ -121,8 +147,6 @@ fn remove(path: &Path) -> Result<(), Error> {
 
 #[cfg(test)]
 mod tests {
-    use std::fs::File;
-
     use super::*;
 
     fn write(path: &Path, age: Duration) {
@@ -138,16 +162,40 @@ mod tests {
         let others = target.path().join("lab/target/debug/other");
         let minute = Duration::from_secs(60);
         write(&before, 2 * minute);
-        let first = Mark { since: SystemTime::now() - minute, ..Mark::set(target.path()).unwrap() };
+        let mut first = Mark::set(target.path()).unwrap();
+        first.since -= minute;
         assert!(!first.was_found);
         first.note_group(u32::MAX).unwrap();
+        drop(first);
         write(&after, minute / 2);
         write(&others, Duration::ZERO);
         let second = Mark::set(target.path()).unwrap();
         assert!(second.was_found);
         second.clean().unwrap();
         assert_eq!([&before, &after, &others].map(|file| file.exists()), [true, false, true]);
+        assert!(target.path().join(LOCK).exists());
         second.clear().unwrap();
+        drop(second);
         assert!(!Mark::set(target.path()).unwrap().was_found);
+    }
+
+    #[test]
+    fn a_live_build_is_not_taken_for_an_interrupted_one() {
+        const BUILDS: usize = 8;
+        let target = tempfile::tempdir().unwrap();
+        let start = std::sync::Barrier::new(BUILDS);
+        let build = || {
+            start.wait();
+            let mark = Mark::set(target.path()).unwrap();
+            assert!(!mark.was_found);
+            let other = File::open(target.path().join(LOCK)).unwrap();
+            assert!(matches!(other.try_lock(), Err(TryLockError::WouldBlock)));
+            mark.clear().unwrap();
+        };
+        thread::scope(|scope| {
+            for _ in 0..BUILDS {
+                scope.spawn(build);
+            }
+        });
     }
 }
