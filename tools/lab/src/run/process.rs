@@ -218,13 +218,7 @@ pub(crate) fn run(
             Outcome::Failed(failure)
         }
         Some((outcome, source)) if source == binaries.source(test) => outcome,
-        Some(_) => {
-            return Err(Error::Kit(format!(
-                "{} was built from different files than those to be graded; did they change during the \
-                 build?",
-                test.id
-            )));
-        }
+        Some(_) => return Err(program_changed(test)),
     };
     if let (Outcome::Failed(failure), Some(report)) = (&mut run.outcome, &mut run.report) {
         complete(report, test, binaries, &run.printed);
@@ -232,6 +226,16 @@ pub(crate) fn run(
     }
     run.printed.extend(errors.lines().map(str::to_owned));
     Ok(run)
+}
+
+/// The error for a test whose program is no longer the one that this command has built.
+fn program_changed(test: &Test) -> Error {
+    Error::Kit(format!(
+        "{} was not graded: its program has been rebuilt or deleted.\n\
+         That happens if you save a file while another command is watching it.\n\
+         Run this command again.",
+        test.id
+    ))
 }
 
 /// Adds to a report what its test process could not know.
@@ -432,7 +436,10 @@ fn start(test: &Test, binaries: &Binaries, order: &RunRequest) -> Result<Child, 
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .map_err(|error| Error::file("run", program, &error))?;
+        // Newer versions of Cargo delete a program before they rebuild it.
+        .map_err(|error| {
+            if program.exists() { Error::file("run", program, &error) } else { program_changed(test) }
+        })?;
     let mut stdin = child.stdin.take().expect("its input is piped");
     // The write fails if the process has died. The reader then sees that there is no verdict.
     let _ = writeln!(stdin, "{}", serde_json::to_string(order).expect("a request consists of plain data"));
@@ -441,11 +448,7 @@ fn start(test: &Test, binaries: &Binaries, order: &RunRequest) -> Result<Child, 
 
 #[cfg(test)]
 mod tests {
-    use std::sync::mpsc;
-
-    use labgrading::{Outcome, Record};
-
-    use super::{ProcessOutput, read_records};
+    use super::*;
     use crate::students::sample_catalog;
 
     #[test]
@@ -466,5 +469,25 @@ mod tests {
         let (run, verdict, _) = read_records(&catalog.tests[0], 0, &received, &mut || {});
         assert_eq!(run.printed, ["ok so far", "test result: ok."]);
         assert_eq!(verdict, Some((Outcome::Passed, "hash".into())));
+    }
+
+    #[test]
+    fn a_missing_program_has_been_rebuilt_or_deleted() {
+        let folder = tempfile::tempdir().unwrap();
+        let test = &sample_catalog().tests[0];
+        let binaries = Binaries {
+            programs: [(test.stage().into(), folder.path().join("missing"))].into(),
+            _in_use: Default::default(),
+            unbuilt: BTreeMap::new(),
+            untraced: Vec::new(),
+            is_staffs: false,
+            sources: BTreeMap::new(),
+            root: folder.path().into(),
+            sandbox: None,
+            replay_suffix: String::new(),
+            variables: Vec::new(),
+        };
+        let error = source_of(test, &binaries).unwrap_err().to_string();
+        assert!(error.contains("has been rebuilt or deleted"), "{error}");
     }
 }
