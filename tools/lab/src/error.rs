@@ -7,6 +7,7 @@ use std::io;
 use std::path::Path;
 
 use labgrading::{CatalogError, UnknownName};
+use laboutput::internal::shown;
 
 use crate::exit;
 use crate::lint::{self, Finding};
@@ -74,7 +75,7 @@ impl Error {
 
     /// An operation on a file or folder failed; `what` is the verb, such as "read".
     pub fn file(what: &str, path: &Path, error: &io::Error) -> Error {
-        Error::Kit(format!("cannot {what} {}: {error}", path.display()))
+        Error::Kit(format!("cannot {what} {}: {error}", shown(path)))
     }
 }
 

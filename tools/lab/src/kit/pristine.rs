@@ -9,6 +9,7 @@ use std::io::Read;
 use std::path::Path;
 
 use labgrading::{bytes_hash, files_under};
+use laboutput::internal::shown;
 
 use crate::error::Error;
 use crate::kit::identity::Identity;
@@ -117,9 +118,7 @@ pub(crate) fn restore(kit: &Kit) -> Result<(), Error> {
 }
 
 fn name_backup(folder: Option<&Path>) {
-    folder
-        .iter()
-        .for_each(|folder| put(format_args!("copies of your versions are in {}\n", folder.display())));
+    folder.iter().for_each(|folder| put(format_args!("copies of your versions are in {}\n", shown(folder))));
 }
 
 /// [`update`], without `force`.
