@@ -6,6 +6,8 @@ mod support;
 
 use std::fs;
 use std::path::Path;
+use std::process::Output;
+use std::sync::{Mutex, PoisonError};
 
 use insta::assert_snapshot;
 
@@ -247,12 +249,20 @@ fn path(path: &Path) -> &str {
     path.to_str().expect("temporary folders have plain names")
 }
 
+/// Runs `check-history`, but never twice at once. Each run builds the checker, and on macOS even a build with nothing to do
+/// deletes that program for a moment.
+fn check_history(arguments: &[&str]) -> Output {
+    static RUNNING: Mutex<()> = Mutex::new(());
+    let _running = RUNNING.lock().unwrap_or_else(PoisonError::into_inner);
+    lab(&[&["check-history"], arguments].concat())
+}
+
 /// The output of `check-history` for a file with this text, and its exit code.
 fn judged(text: &str) -> String {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let file = folder.path().join("history.edn");
     fs::write(&file, text).expect("it can be written");
-    let output = lab(&["check-history", path(&file)]);
+    let output = check_history(&[path(&file)]);
     let said = format!(
         "exit {}\n{}{}",
         code(&output),
@@ -295,7 +305,7 @@ fn transactions_go_to_their_own_checker() {
 
     let file = tempfile::NamedTempFile::new().expect("a temporary file can be made");
     fs::write(&file, text).expect("it can be written");
-    let refused = |option: &[&str]| refusal(&lab(&[&["check-history", path(file.path())], option].concat()));
+    let refused = |option: &[&str]| refusal(&check_history(&[&[path(file.path())], option].concat()));
     assert!(refused(&["--view"]).contains("--view"));
     assert!(refused(&["--first", "0"]).contains("registers"));
     file.as_file().set_len(250_000_001).expect("it can be extended");
@@ -307,5 +317,5 @@ fn a_malformed_history_is_refused_with_the_line() {
     assert_snapshot!(judged("{:process 1, :type :ok, :f :get, :key \"0\", :value \"\"}\n"));
     assert_snapshot!(judged("; nothing yet\n{:process 1, :type :invoke, :f :pop, :value nil}\n"));
     assert_snapshot!(judged("no history"));
-    assert_snapshot!(refusal(&lab(&["check-history", "no/such/file"])));
+    assert_snapshot!(refusal(&check_history(&["no/such/file"])));
 }

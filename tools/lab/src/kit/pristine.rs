@@ -371,7 +371,15 @@ mod tests {
 
     #[test]
     fn a_path_outside_the_kit_is_refused() {
-        let copy = tar(&Files::from([("c:\\file".into(), Vec::new())]));
+        // On Windows, `tar` refuses to set this path.
+        let path = br"c:\file";
+        let mut header = tar::Header::new_old();
+        header.as_old_mut().name[..path.len()].copy_from_slice(path);
+        header.set_size(0);
+        header.set_cksum();
+        let mut archive = tar::Builder::new(Vec::new());
+        archive.append(&header, std::io::empty()).unwrap();
+        let copy = archive.into_inner().unwrap();
         assert!(
             unpacked(&copy, Path::new("new")).unwrap_err().to_string().ends_with("points outside the kit")
         );
