@@ -34,6 +34,10 @@ pub mod show;
 pub mod students;
 pub mod terminal;
 
+// Without this, cargo would warn that the dependency is unused. The manifest explains it.
+#[cfg(windows)]
+use windows_sys as _;
+
 #[doc(hidden)]
 pub use self::compat::*;
 pub use self::error::Error;

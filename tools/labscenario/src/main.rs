@@ -20,6 +20,10 @@ use labtrace::{TraceFile, Verdict, micros, seconds};
 use serde::Serialize;
 use serde_json::{Value, json};
 
+// Without this, cargo would warn that the dependency is unused. The manifest explains it.
+#[cfg(windows)]
+use windows_sys as _;
+
 #[cfg(any(target_os = "linux", target_os = "macos", target_env = "msvc"))]
 #[global_allocator]
 static ALLOCATOR: labrpc::CachingAllocator = labrpc::CachingAllocator;
