@@ -183,6 +183,10 @@ pub fn update(kit: &Kit, new: &Files, copy: &[u8], force: bool) -> Result<(), Er
             ));
         }
     }
+    // They would keep running the old code. On Windows, they would also keep Cargo from building the new.
+    if plan.written.len() + plan.removed.len() > 0 && kit.target().exists() {
+        put("Quit `cargo lab watch` and `cargo lab play` if they are running.\n");
+    }
     remove_old_folders(kit)
 }
 

@@ -232,7 +232,7 @@ pub(crate) fn run(
 fn program_changed(test: &Test) -> Error {
     Error::Kit(format!(
         "{} was not graded: its program has been rebuilt or deleted.\n\
-         That happens if you save a file while another command is watching it.\n\
+         A save causes that while `cargo lab watch` or `cargo lab play` is open.\n\
          Run this command again.",
         test.id
     ))
