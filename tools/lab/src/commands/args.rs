@@ -19,6 +19,7 @@ use super::trace::{TraceArguments, TraceFields};
 use super::view::ViewArguments;
 use super::{check_history, experiment, torture};
 use crate::error::Error;
+use crate::terminal;
 
 /// Grade, replay and trace your work on the labs.
 ///
@@ -72,7 +73,15 @@ pub fn read_command_line() -> Result<ArgMatches, Error> {
 
 fn read(definition: clap::Command) -> Result<ArgMatches, Error> {
     let matches = with_grouped_help(definition, &[]).try_get_matches();
-    matches.map_err(|error| staff_only(&error).unwrap_or_else(|| error.exit()))
+    matches.map_err(|error| staff_only(&error).unwrap_or_else(|| exit_with(&error)))
+}
+
+/// Prints the help, or a usage error, and exits.
+fn exit_with(message: &clap::Error) -> ! {
+    // If the output is closed, the exit code still reports the result.
+    let _ = message.print();
+    terminal::explain_exit(message.exit_code());
+    std::process::exit(message.exit_code())
 }
 
 pub(super) fn parsed<T: FromArgMatches>(matches: &ArgMatches) -> T {

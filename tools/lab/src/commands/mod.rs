@@ -65,13 +65,12 @@ pub use self::view::{ViewArguments, view, view_with};
 
 /// Prints a command's error, if any, and returns the process's exit code.
 pub fn exit_code(result: Result<u8, Error>) -> ExitCode {
-    match result {
-        Ok(code) => ExitCode::from(code),
-        Err(error) => {
-            terminal::print_error(&error);
-            ExitCode::from(error.exit_code())
-        }
-    }
+    let code = result.unwrap_or_else(|error| {
+        terminal::print_error(&error);
+        error.exit_code()
+    });
+    terminal::explain_exit(code.into());
+    ExitCode::from(code)
 }
 
 /// Installs a Ctrl-C handler that kills the test processes and compilers. The command then reports the interruption.

@@ -95,6 +95,19 @@ pub(crate) fn print_error(error: &Error) {
     say(format_args!("{} {error}", painted(BAD, "cargo lab:")));
 }
 
+/// On Windows, `cargo run` follows a nonzero exit code with an error of its own, which looks like a crash of the kit.
+/// Only `--quiet` would prevent that, but it also hides the progress of the first build.
+pub(crate) fn explain_exit(code: i32) {
+    // A program that this one starts inherits the variable, but has another name.
+    let is_run_by_cargo = || {
+        let program = std::env::current_exe().unwrap_or_default();
+        program.file_stem().is_some_and(|name| std::env::var_os("CARGO_PKG_NAME").as_deref() == Some(name))
+    };
+    if cfg!(windows) && code != 0 && std::io::stderr().is_terminal() && is_run_by_cargo() {
+        say("\nCargo's \"process didn't exit successfully\" is normal here. It is not a crash.");
+    }
+}
+
 /// The size of a terminal, in characters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Size {
