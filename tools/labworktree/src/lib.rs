@@ -8,6 +8,7 @@
 
 mod read;
 mod seed;
+mod unit;
 mod walk;
 
 use std::collections::BTreeMap;

@@ -11,6 +11,7 @@ use std::time::SystemTime;
 
 use lab::kit::Kit;
 
+use crate::unit::{self, Kind, Unit};
 use crate::walk::below;
 
 /// The libraries that every test needs, each with its folder.
@@ -36,9 +37,8 @@ const EMBEDDED: [&str; 2] = ["tests/catalog.toml", "handouts/hints.toml"];
 /// The packages whose artifacts may hold those files.
 const CATALOG_USERS: [&str; 3] = ["harness-core", "lab", "labgrading"];
 
-/// No file of Cargo's own is this large. Modes cannot identify programs, because on some file systems every file is
-/// executable.
-const PROGRAM_SIZE_MIN: u64 = 64 << 10;
+/// The files from which a package's build script is compiled, relative to its folder.
+const SCRIPT_SOURCES: [&str; 2] = ["build.rs", "src/text.rs"];
 
 /// What the copy is going to build.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -106,17 +106,31 @@ fn create_with_cargo(folder: &Path) -> io::Result<()> {
 
 type Packages = BTreeMap<String, Changed>;
 
-/// When a package last changed. An older artifact may hold code that has been removed since.
+/// When the inputs of each kind of a package's units last changed. An older unit may hold code that has been removed since.
 #[derive(Clone, Copy)]
 struct Changed {
-    /// Its own files, from which its build script is compiled.
-    sources: SystemTime,
+    /// The files from which its build script is compiled.
+    script: SystemTime,
     /// Also the files that it embeds.
-    inputs: SystemTime,
+    script_output: SystemTime,
+    /// Also its other sources.
+    library: SystemTime,
 }
 
 impl Changed {
-    const NEVER: Changed = Changed { sources: SystemTime::UNIX_EPOCH, inputs: SystemTime::UNIX_EPOCH };
+    const NEVER: Changed = Changed {
+        script: SystemTime::UNIX_EPOCH,
+        script_output: SystemTime::UNIX_EPOCH,
+        library: SystemTime::UNIX_EPOCH,
+    };
+
+    fn of(&self, kind: Kind) -> SystemTime {
+        match kind {
+            Kind::Script => self.script,
+            Kind::ScriptOutput => self.script_output,
+            Kind::Library => self.library,
+        }
+    }
 }
 
 /// The packages from a registry on which `own` depend, according to a lock file.
@@ -154,20 +168,25 @@ fn adopt_sources(
         let files = files.filter_map(|file| Some(file.path().strip_prefix(copy.root()).ok()?.to_owned()));
         let all = files.chain(EMBEDDED.map(PathBuf::from)).chain([Path::new(folder).join("build.rs")]);
         let all = all.chain((*name == DOCUMENTATION.0).then(|| DOCUMENTATION.1.into()));
-        sources.extend(all.filter(|path| copy.root().join(path).is_file()).map(|path| (*name, path)));
+        sources
+            .extend(all.filter(|path| copy.root().join(path).is_file()).map(|path| (*name, *folder, path)));
     }
     let mut packages = Packages::new();
-    if sources.iter().all(|(_, path)| is_equivalent(path)) {
-        for (name, path) in sources {
+    if sources.iter().all(|(_, _, path)| is_equivalent(path)) {
+        for (name, folder, path) in sources {
             let time = original.root().join(&path).metadata()?.modified()?;
             File::options().append(true).open(copy.root().join(&path))?.set_modified(time)?;
             let is_embedded = EMBEDDED.map(Path::new).contains(&&*path);
             if !is_embedded || CATALOG_USERS.contains(&name) {
                 let changed = packages.entry(name.into()).or_insert(Changed::NEVER);
-                changed.inputs = changed.inputs.max(time);
-                if !is_embedded {
-                    changed.sources = changed.sources.max(time);
+                let is_of_script = SCRIPT_SOURCES.iter().any(|source| path == Path::new(folder).join(source));
+                if is_of_script {
+                    changed.script = changed.script.max(time);
                 }
+                if is_of_script || is_embedded {
+                    changed.script_output = changed.script_output.max(time);
+                }
+                changed.library = changed.library.max(time);
             }
         }
     }
@@ -176,47 +195,21 @@ fn adopt_sources(
 
 /// Copies the libraries and build scripts of the selected packages between the folders of two profiles.
 fn copy_packages(from: &Path, to: &Path, select: impl Fn(&str) -> Option<Changed>) -> io::Result<()> {
-    // A unit's folders are named PACKAGE-HASH, and its files in `deps` CRATE-HASH. Since Cargo 1.100, all are in
-    // `build/PACKAGE`.
-    let mut units = BTreeMap::new();
-    for folder in [".fingerprint", "build", "deps"] {
-        for entry in fs::read_dir(from.join(folder)).into_iter().flatten() {
-            let path = entry?.path();
-            let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-            let (name, hash) =
-                stem.rsplit_once('-').filter(|(_, hash)| hash.len() == 16).unwrap_or((&stem, ""));
-            let changed = if folder == "deps" { units.get(hash).copied() } else { select(name) };
-            let Some(changed) = changed else { continue };
-            units.extend((!hash.is_empty()).then(|| (hash.to_owned(), changed)));
-            for file in below(&path).min_depth(0) {
-                let file = file?;
-                let copy = to.join(file.path().strip_prefix(from).expect("it is in the folder"));
-                let since = if is_of_build_script(file.path()) { changed.sources } else { changed.inputs };
-                if file.file_type().is_dir() {
-                    fs::create_dir_all(copy)?;
-                } else if is_reusable(file.path()) && file.metadata()?.modified()? >= since {
-                    copy_with_time(file.path(), &copy)?;
-                }
-            }
+    let copy_of = |path: &Path| to.join(path.strip_prefix(from).expect("it is in the folder"));
+    for (package, places) in unit::list(from)? {
+        let Some(changed) = select(&package) else { continue };
+        let Some(unit) = Unit::read(&places)? else { continue };
+        if unit.has_file_older_than(changed.of(unit.kind))? {
+            continue;
+        }
+        for folder in &unit.folders {
+            fs::create_dir_all(copy_of(folder))?;
+        }
+        for file in &unit.files {
+            copy_with_time(file, &copy_of(file))?;
         }
     }
     Ok(())
-}
-
-/// True for a compiled build script and its fingerprints, but not for what it has generated.
-fn is_of_build_script(file: &Path) -> bool {
-    let name = file.file_name().unwrap_or_default().to_string_lossy().replace('-', "_");
-    name.trim_start_matches("dep_").starts_with("build_script_")
-}
-
-/// False for programs, object files and the output of `cargo check`.
-fn is_reusable(file: &Path) -> bool {
-    match file.extension().and_then(|extension| extension.to_str()) {
-        _ if is_of_build_script(file) => true,
-        Some("rmeta") => file.with_extension("rlib").exists(),
-        Some(extension) => !["exe", "o", "pdb"].contains(&extension),
-        None => file.metadata().is_ok_and(|file| file.len() < PROGRAM_SIZE_MIN),
-    }
 }
 
 /// Copies a file, preserving the modification time that Cargo relies on.
@@ -228,6 +221,8 @@ pub(crate) fn copy_with_time(from: &Path, to: &Path) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     const LOCK: &str = r#"package = [
@@ -273,7 +268,8 @@ mod tests {
             "tools/labgrading/build.rs",
             r#"fn main() {
                 println!("cargo::rerun-if-changed=../../tests/catalog.toml");
-                std::fs::copy("../../tests/catalog.toml", std::env::var("OUT_DIR").unwrap() + "/text").unwrap();
+                let text = std::fs::read("../../tests/catalog.toml").unwrap();
+                std::fs::write(std::env::var("OUT_DIR").unwrap() + "/text", text).unwrap();
             }"#,
         ),
     ];
@@ -289,22 +285,30 @@ mod tests {
             .collect()
     }
 
+    fn write_kit(root: PathBuf) -> Kit {
+        for (path, text) in KIT {
+            lab::os::disk::write(&root.join(path), text).unwrap();
+        }
+        Kit::at(root.clone(), root.join("target"))
+    }
+
+    /// Copies the sources of `original` to a folder beside it, and seeds that copy.
+    fn seeded_copy(original: &Kit, name: &str) -> Kit {
+        let copy = write_kit(original.root().with_file_name(name));
+        for path in KIT.map(|(path, _)| path).into_iter().chain(["Cargo.lock"]) {
+            fs::write(copy.root().join(path), fs::read(original.root().join(path)).unwrap()).unwrap();
+        }
+        seed(original, &copy, Builds::Tests, |_| true);
+        copy
+    }
+
     #[test]
     fn cargo_compiles_nothing_in_a_seeded_copy() {
         let folder = tempfile::tempdir().unwrap();
-        let write_kit = |name: &str| {
-            let root = folder.path().join(name);
-            KIT.iter().for_each(|(path, text)| lab::os::disk::write(&root.join(path), text).unwrap());
-            Kit::at(root.clone(), root.join("target"))
-        };
-        let original = write_kit("original");
+        let original = write_kit(folder.path().join("original"));
         assert_eq!(compiled(&original).len(), 2);
         let check_copy = |name: &str| {
-            let copy = write_kit(name);
-            for path in ["Cargo.lock", "tests/catalog.toml"] {
-                fs::copy(original.root().join(path), copy.root().join(path)).unwrap();
-            }
-            seed(&original, &copy, Builds::Tests, |_| true);
+            let copy = seeded_copy(&original, name);
             assert!(copy.target().join("CACHEDIR.TAG").exists(), "{name}");
             assert_eq!(compiled(&copy), BTreeSet::new(), "{name}");
 
@@ -313,18 +317,35 @@ mod tests {
             assert_eq!(compiled(&other), BTreeSet::new(), "{name}, with all packages");
         };
         check_copy("plain");
-        fs::write(original.root().join("tests/catalog.toml"), "second").unwrap();
-        assert_eq!(Vec::from_iter(compiled(&original)), ["labgrading"]);
-        check_copy("with an edited catalogue");
+        for (path, name) in [("tests/catalog.toml", "catalogue"), ("tools/labgrading/src/lib.rs", "library")]
+        {
+            let file = original.root().join(path);
+            fs::write(&file, fs::read_to_string(&file).unwrap() + "pub struct More;").unwrap();
+            assert_eq!(compiled(&original), ["labgrading".to_owned()].into());
+            check_copy(&format!("with an edited {name}"));
+        }
         fs::remove_file(original.target().join("debug/.cargo-lock")).unwrap();
         check_copy("without a lock, as on NFS");
+    }
+
+    /// On macOS and Windows, a file that a build script has copied looks that old.
+    #[test]
+    fn a_unit_with_one_old_file_is_built_again() {
+        let folder = tempfile::tempdir().unwrap();
+        let original = write_kit(folder.path().join("original"));
+        compiled(&original);
+        let generated =
+            below(original.target()).into_iter().flatten().find(|file| file.path().ends_with("out/text"));
+        let file = File::options().append(true).open(generated.unwrap().path()).unwrap();
+        file.set_modified(SystemTime::now() - Duration::from_secs(3600)).unwrap();
+        assert_eq!(compiled(&seeded_copy(&original, "copy")), ["labgrading".to_owned()].into());
     }
 
     #[test]
     fn only_current_libraries_without_a_labs_code_are_copied() {
         assert_eq!(seeded(true, |_| {}), ["labrpc", "serde"]);
         assert_eq!(seeded(false, |_| {}), ["serde"]);
-        let later = SystemTime::now() + std::time::Duration::from_secs(3600);
+        let later = SystemTime::now() + Duration::from_secs(3600);
         let edit =
             |root: &Path| File::create(root.join("labrpc/src/lib.rs")).unwrap().set_modified(later).unwrap();
         assert_eq!(seeded(true, edit), ["serde"]);
