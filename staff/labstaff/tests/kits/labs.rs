@@ -81,7 +81,8 @@ fn a_lab_and_a_stage_are_added_by_their_files_and_their_entries() {
     assert_eq!(exit, 1);
     assert!(said.contains("a mark never falls") && said.contains(" --keep "), "{said}");
     check_memory_limit(kit);
-    fs::copy(toy.join("labtoy/src/toy.rs"), kit.join("labtoy/src/toy.rs")).expect("it can be copied");
+    fs::write(kit.join("labtoy/src/toy.rs"), read(&toy.join("labtoy/src/toy.rs")))
+        .expect("it can be written");
 
     // Student kits include them, without the reference.
     let place = tempfile::tempdir().expect("a temporary folder can be created");

@@ -7,6 +7,7 @@ use std::fs;
 use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::Mutex;
+use std::time::SystemTime;
 
 /// The binary of the package under test: either the student or the staff binary.
 const PROGRAM: &str = env!(concat!("CARGO_BIN_EXE_", env!("CARGO_PKG_NAME")));
@@ -68,7 +69,11 @@ pub(crate) fn copy_folder(from: &Path, to: &Path) {
         if entry.path().is_dir() {
             copy_folder(&entry.path(), &to.join(name));
         } else {
-            fs::copy(entry.path(), to.join(name)).expect("a file can be copied");
+            let copy = to.join(name);
+            fs::copy(entry.path(), &copy).expect("a file can be copied");
+            // On macOS and Windows, the copy would look as old as its original, and Cargo would not rebuild from it.
+            let file = fs::File::options().append(true).open(&copy).expect("the copy can be opened");
+            file.set_modified(SystemTime::now()).expect("a file's time can be set");
         }
     }
 }
