@@ -96,7 +96,7 @@ fn faults(page: &str) -> Vec<String> {
     faults
 }
 
-/// The Markdown files of the repository, except the samples of earlier releases.
+/// The Markdown files of the repository, except a course's own, and the samples of earlier releases.
 fn pages() -> Vec<PathBuf> {
     let mut pages = Vec::new();
     let mut folders = vec![workspace()];
@@ -108,7 +108,7 @@ fn pages() -> Vec<PathBuf> {
                 pages.push(entry.path());
             } else if entry.path().is_dir()
                 && !name.starts_with('.')
-                && !["released", "target"].contains(&&*name)
+                && !["for-students", "released", "target"].contains(&&*name)
             {
                 folders.push(entry.path());
             }
