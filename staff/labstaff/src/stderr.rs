@@ -1,10 +1,11 @@
 //! Progress messages, warnings and questions on standard error.
 
-use std::io::{self, IsTerminal, Write};
+use std::io::Write;
 use std::path::Path;
 
 use lab::Error;
-use lab::terminal::{read_line, wrapped};
+use lab::internal::{ask_to_continue, can_ask};
+use lab::terminal::wrapped;
 
 /// The number of names to list when space is limited.
 const NAMES_SHOWN: usize = 3;
@@ -25,14 +26,11 @@ pub(crate) fn say(text: &str) {
 ///
 /// If the user declines.
 pub(crate) fn confirm(consequence: &str) -> Result<bool, Error> {
-    if cfg!(test) || !io::stdin().is_terminal() || !io::stderr().is_terminal() {
+    if cfg!(test) || !can_ask() {
         return Ok(false);
     }
-    eprint!("{consequence}\nContinue? [y/N] ");
-    match read_line().map(|answer| answer.to_lowercase()).as_deref() {
-        Some("y" | "yes") => Ok(true),
-        _ => Err(Error::Interrupted("cancelled; nothing was written".into())),
-    }
+    say(consequence);
+    ask_to_continue().map(|()| true)
 }
 
 /// Wraps a message to 80 columns, leaving room for the prefix of an error. Continuation lines are indented.

@@ -41,3 +41,9 @@ use windows_sys as _;
 #[doc(hidden)]
 pub use self::compat::*;
 pub use self::error::Error;
+
+/// For the kit's own crates. Any release may change these items.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::terminal::question::{ask_to_continue, can_ask};
+}
