@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 use lab::kit::answers::{ARCHIVE, Model};
 use lab::kit::pristine::ORIGINAL;
-use labgrading::Catalog;
+use labgrading::{Catalog, find_todos};
 use serde_json::{Map, json};
 
 use crate::support::{hand_in, lab_in, listing, path, read, workspace};
@@ -242,4 +242,84 @@ fn the_command_shows_the_current_task_and_compares_a_stage() {
     );
     hand_in(kit, "labraft/src/raft", &[("log.rs", "\nfn unfinished() {\n")]);
     expect(kit, &["answer", "2a"], 2, "cannot compare labraft/src/raft/log.rs:2\n");
+}
+
+/// Runs `cargo lab answer ... --apply` in a kit that has its own grades, and returns what it says.
+fn apply(kit: &Path, what: &[&str]) -> String {
+    let mut command = lab_in(kit, &[&["answer", "--apply"], what].concat());
+    let output = command.env("CARGO_TARGET_DIR", kit.join("target")).output().expect("it can be run");
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).expect("it is text")
+}
+
+fn stages_with_todos(code: &str) -> BTreeSet<&str> {
+    find_todos(code).into_iter().filter_map(|(_, message)| message?.get(..2)).collect()
+}
+
+/// Records that all tests of these stages have passed.
+fn record_as_passed(kit: &Path, stages: &[&str]) {
+    let catalog = Catalog::load().expect("it is valid");
+    let passed =
+        json!({ "source": "", "class": null, "summary": "", "cause": "", "is_line": false, "seed": null });
+    let tests = catalog.tests.iter().filter(|test| stages.contains(&test.stage()));
+    let tests: Map<_, _> = tests.map(|test| (test.id.clone(), passed.clone())).collect();
+    hand_in(kit, "target/lab", &[("status.json", &json!({ "tests": tests }).to_string())]);
+}
+
+#[test]
+fn applying_an_answer_backs_up_a_module_that_is_a_folder() {
+    let folder = kit(&WITH_ANSWERS);
+    let kit = folder.path();
+    fs::remove_file(kit.join(RAFT)).expect("it can be removed");
+    let own = [("mod.rs", "mod log;\r\nfn broken( {"), ("log.rs", "// Mine."), ("notes.txt", "To do.")];
+    hand_in(kit, "labraft/src/raft", &own);
+    record_as_passed(kit, &["2a", "2b", "2c", "3a"]);
+    let server = read(&kit.join("labkv/src/server.rs"));
+
+    insta::assert_snapshot!(apply(kit, &["2b", "2"]));
+    let raft = read(&kit.join(RAFT));
+    assert!(raft.starts_with("//! Your Raft server.") && !raft.contains("//@"), "{raft}");
+    assert_eq!(stages_with_todos(&raft), ["2B", "2C", "2D"].into());
+    assert_eq!(listing(&kit.join("labraft/src/raft")), ["notes.txt"]);
+    for (name, text) in &own[..2] {
+        assert_eq!(read(&kit.join(".raftlab/backups/1/labraft/src/raft").join(name)), *text);
+    }
+    assert_eq!(read(&kit.join("labkv/src/server.rs")), server);
+
+    // What the new code cannot pass would otherwise count as a regression.
+    let grades = read(&kit.join("target/lab/status.json"));
+    assert!(grades.contains("2a::fault_storm") && grades.contains("2b::refused_by_later_term"), "{grades}");
+    assert!(["2b::fault_storm", "2c::", "3a::"].iter().all(|id| !grades.contains(id)), "{grades}");
+
+    assert!(apply(kit, &["2b", "2"]).starts_with("Your files already have"));
+    assert!(!kit.join(".raftlab/backups/2").exists());
+}
+
+#[test]
+fn applying_an_answer_supplies_the_labs_that_are_not_started() {
+    let folder = kit(&WITH_ANSWERS);
+    let kit = folder.path();
+    insta::assert_snapshot!(apply(kit, &["3a"]));
+    // 3A does not need 2D, but the course would go back to it.
+    let raft = read(&kit.join(RAFT));
+    assert!(stages_with_todos(&raft).is_empty() && !raft.contains("read_index"), "{raft}");
+    assert_eq!(stages_with_todos(&read(&kit.join("labkv/src/server.rs"))), ["3B"].into());
+}
+
+#[test]
+fn applying_an_answer_names_a_change_to_a_later_lab() {
+    let folder = kit(&WITH_ANSWERS);
+    let said = apply(folder.path(), &["2f"]);
+    assert!(
+        said.contains("labkv/src/server.rs stays as it is") && said.contains("cargo lab answer 2f 8"),
+        "{said}"
+    );
+    assert!(said.ends_with("cargo lab watch 2f\n"), "{said}");
+}
+
+#[test]
+fn a_kit_without_answers_applies_nothing() {
+    let folder = kit(&DEFAULT);
+    expect(folder.path(), &["answer", "2a", "--apply"], 2, "this kit has no answers");
+    assert!(contents(folder.path()) == *DEFAULT);
 }

@@ -1,4 +1,4 @@
-//! Copies of the edited files that `cargo lab update` and `cargo lab doctor --restore` replace.
+//! Copies of the edited files that `cargo lab update`, `doctor --restore` and `answer --apply` replace.
 //!
 //! They are kept in `.raftlab`, which is not built, submitted or committed. Beside the originals, they would count as
 //! changes to the kit.
@@ -18,7 +18,7 @@ const BACKUPS: &str = ".raftlab/backups";
 /// # Errors
 ///
 /// If a file cannot be read or written. The kit is then unchanged.
-pub(super) fn apply(root: &Path, changes: &[Change<'_>], edited: &[&str]) -> Result<Option<PathBuf>, Error> {
+pub(crate) fn apply(root: &Path, changes: &[Change<'_>], edited: &[&str]) -> Result<Option<PathBuf>, Error> {
     if edited.is_empty() {
         return transaction::apply(root, changes).map(|()| None);
     }

@@ -265,6 +265,12 @@ pub(crate) fn update(
     Ok((status, changes))
 }
 
+/// Deletes the grades of the tests for which `is_gone` holds, so that their next failure is not a regression.
+pub(crate) fn forget(kit: &Kit, is_gone: impl Fn(&str) -> bool) -> Result<(), Error> {
+    let kept = read(kit)?.filter_map(|id, grade| (!is_gone(id)).then(|| grade.clone()));
+    write_note(kit, GRADES, &kept)
+}
+
 fn is_built(binaries: &Binaries, grade: &Grade) -> bool {
     !binaries.unbuilt.contains_key(grade.test.lab())
 }

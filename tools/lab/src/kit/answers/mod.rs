@@ -88,6 +88,19 @@ impl Answers {
         self.0.iter().flat_map(|(_, model)| model.tasks()).collect()
     }
 
+    /// The student's file at `path` once the tasks for which `is_done` holds are written.
+    pub(crate) fn file(
+        &self,
+        path: &str,
+        skeleton: &str,
+        is_done: impl Fn(&Task) -> bool,
+    ) -> Result<String, Error> {
+        let Some((_, model)) = self.0.iter().find(|(own, _)| own == path) else { return Ok(skeleton.into()) };
+        model.file(skeleton, is_done).map_err(|why| {
+            Error::Kit(format!("the answer for {path} does not fit this kit: {why}\nCopy {ARCHIVE} from a kit of the same version."))
+        })
+    }
+
     /// What the tasks from `first` to `last` write, in each file that they change.
     ///
     /// The code also has the tasks that they need, and the independent ones for which `is_written` holds. A learner

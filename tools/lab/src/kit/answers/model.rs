@@ -17,6 +17,7 @@ use std::fmt::{self, Display};
 use labtrace::report::indentation;
 
 use crate::kit::prerequisites::{END_OF_CORE, builds_on, includes};
+use crate::lint::{Item, items};
 
 /// The prefix of a directive.
 const DIRECTIVE: &str = "//@";
@@ -61,6 +62,17 @@ struct Line {
 impl Line {
     fn has_directives(&self) -> bool {
         !self.added_by.is_empty() || !self.earlier.is_empty()
+    }
+
+    /// Its text once the tasks for which `is_done` holds are written, if it exists then.
+    fn text_after(&self, is_done: impl Fn(&Task) -> bool) -> Option<&str> {
+        if !self.added_by.iter().all(&is_done) {
+            return None;
+        }
+        match self.earlier.iter().find(|(task, _)| !is_done(task)) {
+            Some((_, text)) => Some(text),
+            None => self.last.as_deref(),
+        }
     }
 
     /// Any of the line's texts. All have the same place in the structure of the code.
@@ -140,25 +152,69 @@ impl Model {
     /// The code once the tasks for which `is_done` holds are written. It lacks the functions that are still a `todo!`
     /// in the skeleton.
     pub(crate) fn code(&self, is_done: impl Fn(&Task) -> bool) -> String {
-        let present = self.lines.iter().filter(|line| line.added_by.iter().all(&is_done));
-        let texts = present.filter_map(|line| {
-            line.earlier.iter().find(|(task, _)| !is_done(task)).map(|(_, text)| text).or(line.last.as_ref())
-        });
-        let (mut code, mut needs_blank) = (String::new(), false);
-        for text in texts {
-            // A blank line is kept only if it still separates something.
-            if text.is_empty() {
-                needs_blank = !code.is_empty() && !code.ends_with("{\n");
-                continue;
+        join(self.lines.iter().filter_map(|line| line.text_after(&is_done)))
+    }
+
+    /// The student's whole file once those tasks are written: with the header of its `skeleton`, and with the skeleton's
+    /// functions that no such task has replaced.
+    ///
+    /// # Errors
+    ///
+    /// If the model has no place for one of those functions, because it was written for another skeleton.
+    pub(crate) fn file(&self, skeleton: &str, is_done: impl Fn(&Task) -> bool) -> Result<String, String> {
+        let Some(code) = self.written(&is_done) else { return Ok(skeleton.into()) };
+        let split = |code| items(code).map_err(|line| format!("line {line} is not Rust code"));
+        let written = split(&code)?;
+        let mut stubs = split(skeleton)?;
+        stubs.retain(|stub| !stub.name.is_empty() && written.iter().all(|item| item.path() != stub.path()));
+
+        let mut texts: Vec<String> = Vec::new();
+        for line in skeleton.lines().take_while(|line| line.starts_with("//!")) {
+            texts.push(line.into());
+        }
+        let mut block = "";
+        for line in &self.lines {
+            let margin = &line.text()[..indentation(line.text())];
+            if margin.is_empty() && !line.text().is_empty() {
+                block = line.text();
             }
-            if std::mem::take(&mut needs_blank) && !is_closing(text) {
-                code.push('\n');
+            if let Some(text) = line.text_after(&is_done) {
+                texts.push(text.into());
+            } else if let Some(index) = stubs.iter().position(|stub| begins(stub, block, line.text())) {
+                for text in stubs.remove(index).text.lines() {
+                    texts.push(format!("{margin}{text}").trim_end().into());
+                }
             }
-            code.push_str(text);
+        }
+        match stubs.first() {
+            Some(stub) => Err(format!("it lacks the skeleton's `{}`", stub.path())),
+            None => Ok(join(texts.iter().map(String::as_str))),
+        }
+    }
+}
+
+/// True if `line` begins the code of `item`. `block` is the last line up to there that is not indented.
+fn begins(item: &Item, block: &str, line: &str) -> bool {
+    let first = item.text.lines().find(|text| !is_preamble(text));
+    first == Some(line.trim_start()) && (item.block.is_empty() || item.block.ends_with(block))
+}
+
+/// Joins lines of code. A blank line is kept only if it still separates something.
+fn join<'a>(texts: impl Iterator<Item = &'a str>) -> String {
+    let mut code = String::new();
+    let mut needs_blank = false;
+    for text in texts {
+        if text.is_empty() {
+            needs_blank = !code.is_empty() && !code.ends_with("{\n");
+            continue;
+        }
+        if std::mem::take(&mut needs_blank) && !is_closing(text) {
             code.push('\n');
         }
-        code
+        code.push_str(text);
+        code.push('\n');
     }
+    code
 }
 
 /// Adds a line of the file to `line`. Returns true if that completes it.
@@ -194,9 +250,7 @@ fn read_line(text: &str, line: &mut Line) -> Result<bool, String> {
 
 /// The number of lines in the statement, field or item with which `lines` begin, including the comments above it.
 fn statement_length(lines: &[Line]) -> usize {
-    let is_preamble =
-        |line: &Line| ["//", "#["].iter().any(|start| line.text().trim_start().starts_with(start));
-    let Some(first) = lines.iter().position(|line| !is_preamble(line)) else { return lines.len() };
+    let Some(first) = lines.iter().position(|line| !is_preamble(line.text())) else { return lines.len() };
     let depth = indentation(lines[first].text());
     let rest = lines.iter().map(Line::text).enumerate().skip(first + 1).filter(|(_, text)| !text.is_empty());
     // A `where` clause and the brace after it are as deep as their function.
@@ -204,6 +258,11 @@ fn statement_length(lines: &[Line]) -> usize {
     let inside = rest
         .take_while(|(_, text)| indentation(text) > depth || (indentation(text) == depth && continues(text)));
     inside.last().map_or(first, |(index, _)| index) + 1
+}
+
+/// True for a comment or an attribute.
+fn is_preamble(text: &str) -> bool {
+    ["//", "#["].iter().any(|start| text.trim_start().starts_with(start))
 }
 
 fn is_closing(text: &str) -> bool {
@@ -254,6 +313,26 @@ fn vote() {
         assert_eq!(after("2b", 2), vote(&format!("{checked}    }}\n")));
         assert_eq!(after("2b", 10), vote(&format!("{checked}        no();\n    }}\n")));
         assert_eq!(Model::parse(FILE).unwrap().after_each_stage(), [after("2a", 2), after("2b", 10)]);
+    }
+
+    #[test]
+    fn a_whole_file_keeps_the_skeletons_header_and_its_unwritten_functions() {
+        let block = |name: &str, body: &str| format!("impl {name} {{\n{body}}}\n");
+        let stub =
+            |task: &str| format!("    /// Runs.\n    fn run() {{\n        todo!(\"{task}\")\n    }}\n");
+        let done = "    /// Runs.\n    fn run() {\n        work();\n    }\n";
+        let file = |header: &str, one: &str, two: &str| {
+            format!("//! {header}\n\n{}\n{}", block("A", one), block("B", two))
+        };
+        let skeleton = file("Yours.", &stub("A"), &stub("B"));
+        let model =
+            file("Ours.", &format!("    //@ 2a.2 adds\n{done}"), &format!("    //@ 2a.1 adds\n{done}"));
+        let model = Model::parse(&model).unwrap();
+        let after = |skeleton: &str, number| model.file(skeleton, |task| task.number <= number);
+        assert_eq!(after(&skeleton, 0).unwrap(), skeleton);
+        assert_eq!(after(&skeleton, 1).unwrap(), file("Yours.", &stub("A"), done));
+        assert_eq!(after(&skeleton, 2).unwrap(), file("Yours.", done, done));
+        assert_eq!(after(&(skeleton + "fn more() {}\n"), 1).unwrap_err(), "it lacks the skeleton's `more`");
     }
 
     #[test]

@@ -1,4 +1,8 @@
-//! `cargo lab answer`: shows the answer to a task, or compares a stage with the model solution. It writes nothing.
+//! `cargo lab answer`: shows the answer to a task, or compares a stage with the model solution. Only `apply.rs`
+//! writes files.
+
+mod apply;
+mod scope;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -6,6 +10,7 @@ use std::fs;
 use clap::Args;
 use labgrading::{Catalog, Test};
 
+use self::scope::Scope;
 use crate::error::Error;
 use crate::kit::answers::{ARCHIVE, Answer, Answers, Task};
 use crate::kit::identity::{Course, IDENTITY, Identity};
@@ -21,7 +26,7 @@ pub(super) const HELP: &str = "\
 Show a task's answer, or compare a stage with your code.
 
 The answers form one model solution of all stages, for self-study. A kit has them only if it was created with \
---with-answers. This command never changes your files.
+--with-answers. Without --apply, this command never changes your files.
 
 Without arguments, it shows the answer to the task that you are working on: whole functions, with the new lines marked, \
 and the signatures of what they use from earlier answers. `cargo lab answer 2b 3` shows the answer to \
@@ -29,7 +34,15 @@ task 3 of 2B. `cargo lab answer 2b` compares your code with the model solution a
 function by function, so it reveals all of that stage's answers.
 
 An answer builds on the stages that its own stage needs. It also keeps the code of other tasks whose checkpoints \
-you have passed, so you can take the optional stages in any order.";
+you have passed, so you can take the optional stages in any order.
+
+`cargo lab answer 2b --apply` replaces your files of that lab with the model solution as it stands after 2B, and \
+`cargo lab answer 2b 3 --apply` as it stands after task 3. It first lists the files, and the finished stages that you \
+would lose, and on a terminal it asks. Your versions are kept in .raftlab/backups.
+
+It also supplies an earlier lab that you have not started. If you have edited that lab, it grades it first, and \
+leaves it alone if it passes the stages that this one builds on. So `cargo lab answer 2d --apply` lets you begin the course \
+at lab 3, and `cargo lab answer 3b --apply` at lab 4.";
 
 #[derive(Args, Debug)]
 pub(super) struct AnswerArguments {
@@ -39,6 +52,9 @@ pub(super) struct AnswerArguments {
     /// The number of a task in that stage. Without it, the whole stage is compared with your code.
     #[arg(value_name = "TASK")]
     task: Option<u32>,
+    /// Put the model solution into your files, as it stands after that task or stage.
+    #[arg(long)]
+    apply: bool,
 }
 
 pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> Result<(), Error> {
@@ -65,16 +81,24 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> 
     };
     let tasks = tasks_of(&answers, &stage)?;
     let (first, last) = (tasks[0], tasks[tasks.len() - 1]);
-    let texts = match number {
-        Some(number) => {
-            let task = tasks.iter().find(|task| task.number == number).ok_or_else(|| {
-                let (stage, first, last) = (stage.to_uppercase(), first.number, last.number);
-                Error::Usage(format!("{stage} has no task {number}; its tasks are {first} to {last}"))
-            })?;
-            Vec::from_iter(
-                answers.of(task, task, is_written)?.iter().map(|answer| show::answers::task(task, answer)),
-            )
-        }
+    let task = match number {
+        Some(number) => Some(*tasks.iter().find(|task| task.number == number).ok_or_else(|| {
+            let stage = stage.to_uppercase();
+            Error::Usage(format!(
+                "{stage} has no task {number}; its tasks are {} to {}",
+                first.number, last.number
+            ))
+        })?),
+        None => None,
+    };
+    if arguments.apply {
+        let scope = Scope::new(catalog, &answers, task.unwrap_or(last), is_written)?;
+        return apply::run(catalog, kit, &answers, &scope);
+    }
+    let texts = match task {
+        Some(task) => Vec::from_iter(
+            answers.of(task, task, is_written)?.iter().map(|answer| show::answers::task(task, answer)),
+        ),
         None => {
             let compared =
                 answers.of(first, last, is_written)?.into_iter().map(|answer| compare(kit, &stage, &answer));

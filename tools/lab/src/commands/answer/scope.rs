@@ -1,0 +1,64 @@
+//! Decides which tasks of the model solution `cargo lab answer --apply` writes, and what the student loses by that.
+
+use std::collections::BTreeSet;
+
+use labgrading::{Catalog, Lab, Stage, Test};
+
+use crate::error::Error;
+use crate::kit::answers::{Answers, Task};
+use crate::kit::prerequisites::builds_on;
+
+/// The tasks that the model solution has in any lab that is replaced.
+pub(super) struct Scope<'a> {
+    catalog: &'a Catalog,
+    /// The stage and the task that the student has named.
+    pub(super) stage: &'a Stage,
+    pub(super) last: &'a Task,
+    all: BTreeSet<&'a Task>,
+    done: BTreeSet<&'a Task>,
+}
+
+impl<'a> Scope<'a> {
+    /// `last` and the tasks that it needs. Earlier labs also get their required stages, so that the course goes on from
+    /// `last`. An independent task is included if the student's own code has it, according to `is_written`.
+    pub(super) fn new(
+        catalog: &'a Catalog,
+        answers: &'a Answers,
+        last: &'a Task,
+        is_written: impl Fn(&Task) -> bool,
+    ) -> Result<Scope<'a>, Error> {
+        let stage = catalog.stage(&last.stage).ok_or_else(|| catalog.unknown(&last.stage))?;
+        let all = answers.tasks();
+        let mut done = BTreeSet::new();
+        for &task in &all {
+            let is_required_earlier = catalog
+                .stage(&task.stage)
+                .is_some_and(|other| other.lab() < stage.lab() && !other.is_further);
+            let is_wanted = is_required_earlier || (!task.needs(last) && is_written(task));
+            let is_possible = all.iter().all(|other| !task.needs(other) || done.contains(other));
+            if task == last || last.needs(task) || (is_wanted && is_possible) {
+                done.insert(task);
+            }
+        }
+        Ok(Scope { catalog, stage, last, all, done })
+    }
+
+    pub(super) fn has(&self, task: &Task) -> bool {
+        self.done.contains(task)
+    }
+
+    /// True if it has all tasks of a stage.
+    pub(super) fn has_stage(&self, stage: &str) -> bool {
+        let mut tasks = self.all.iter().filter(|task| task.stage == stage).peekable();
+        tasks.peek().is_some() && tasks.all(|task| self.has(task))
+    }
+
+    /// True if a test cannot be expected to pass once `labs` have been replaced: its code is gone, or code that it needs.
+    pub(super) fn undoes(&self, test: &Test, labs: &[&Lab]) -> bool {
+        let is_missing =
+            |stage: &Stage| labs.iter().any(|lab| lab.id == stage.lab()) && !self.has_stage(&stage.id);
+        let has_task = test.task.is_some_and(|number| self.has(&Task { stage: test.stage().into(), number }));
+        let mut missing = self.catalog.stages.iter().filter(|stage| is_missing(stage));
+        missing.any(|stage| builds_on(test.stage(), &stage.id) || (stage.id == test.stage() && !has_task))
+    }
+}
