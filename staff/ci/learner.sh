@@ -7,7 +7,7 @@ enter_kit_with_answers() {
     "$lab" release "$work/released" --with-answers >/dev/null
     # A copy of the checkout can reuse its build results, which a student kit cannot.
     copy_checkout "$work/kit"
-    cp "$work/released/kit-answers.tar" "$work/kit"
+    cp "$work"/released/kit-{answers,files}.tar "$work/kit"
     seed_target "$work/target"
     export CARGO_TARGET_DIR=$work/target
     cd "$work/kit"
@@ -61,4 +61,20 @@ write_tasks() {
         draft_task "$1" "$task"
         for file in "${files[@]}"; do cp "$work/pasted/$file" "$file"; done
     done
+}
+
+# Makes the current folder a new kit again: with the skeletons, and without grades or backups.
+start_over() {
+    local file
+    rm -rf .raftlab "$CARGO_TARGET_DIR/lab/status.json"
+    for file in staff/answers/*/src/*.rs; do cp "$work/released/${file#staff/answers/}" "${file#staff/answers/}"; done
+}
+
+# Prints the stage, the task and the ID of each checkpoint, in the order of the tasks.
+checkpoints() {
+    awk -F'"' '
+        /^\[\[/ { is_stage = /stage/ }
+        is_stage && /^id = / { stage = $2 }
+        /^checkpoints/, /^\]/ { if (match($0, /task = [0-9]+/)) print stage, substr($0, RSTART + 7, RLENGTH - 7), stage "::" $2 }
+    ' tests/catalog.toml | sort -s -k1,1 -k2,2n
 }
