@@ -45,7 +45,7 @@ paste_answer() {
 # $work/pasted. Sets $files to those paths.
 draft_task() {
     local file
-    "$lab" answer "$1" "$2" | sed -E '/^ *\/\/ (NEW|REMOVED): /d; s| // NEW$||; /^\/\/$/d' >"$work/answers"
+    "$lab" answer "$1" "$2" >"$work/answers"
     mapfile -t files < <(sed -n 's|^// The answer to .* in \(.*\)\.$|\1|p' "$work/answers")
     for file in "${files[@]}"; do
         awk -v end="$file." '/^\/\/ The answer to / { is_wanted = $NF == end } is_wanted' "$work/answers" >"$work/answer"

@@ -1,6 +1,16 @@
 //! The model solution of the client in lab 3. `cargo lab answer` shows it task by task.
 //!
 //! The `//@` lines say which task writes what; `tools/lab/src/kit/answers/model.rs` defines them.
+//!
+//! ## 3a.1
+//! The client gives each operation its own ID and a new sequence number. It
+//! sends that same request to one server after another until one replies Ok,
+//! starting with the last leader. It pauses after each full round.
+//!
+//! ## 3d.2
+//! The client sends a swap like any other operation, with one sequence number
+//! for all retries. A mismatch is a result, so it returns the value that was
+//! found, and does not try again.
 
 use std::time::Duration;
 

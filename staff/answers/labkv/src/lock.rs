@@ -1,6 +1,42 @@
 //! The model solution of the lock in stage 3E. `cargo lab answer` shows it task by task.
 //!
 //! The `//@` lines say which task writes what; `tools/lab/src/kit/answers/model.rs` defines them.
+//!
+//! ## 3e.1
+//! A client polls the lock's record until the lock is free. It then swaps in its
+//! own record, with the next fencing token. Only one waiter's swap can succeed,
+//! and the others go on polling.
+//!
+//! ## 3e.2
+//! `release` swaps the holder's own record for a free one. That keeps the
+//! fencing token, so that the next holder gets a higher one.
+//!
+//! ## 3e.3
+//! A waiter takes the lock over once the record has not changed for a whole
+//! lease, by its own clock. Any change starts that period again.
+//!
+//! Not safe yet: a live holder loses the lock without knowing. Tasks 4 to 6
+//! renew the lease, detect the loss, and fence the holder.
+//!
+//! ## 3e.4
+//! A thread renews the lease with a swap, several times per lease, until the
+//! lock is released or lost. `release` must still work if a renewal gets there
+//! first.
+//!
+//! Not safe yet: a holder can lose the lock without knowing. Tasks 5 and 6
+//! detect the loss, and fence the holder.
+//!
+//! ## 3e.5
+//! The holder counts its lease from when it sent its last successful swap, less
+//! a margin for clock drift. `is_held` compares that deadline with the clock,
+//! because a paused machine cannot clear a flag.
+//!
+//! Not safe yet: a holder may pause just after that check. Task 6 fences it.
+//!
+//! ## 3e.6
+//! The protected resource remembers the highest fencing token that it has
+//! accepted, and rejects any lower one. An equal token is accepted, because a
+//! holder may use the resource more than once.
 
 use std::fmt::{self, Display, Formatter};
 use std::time::Duration;

@@ -1,6 +1,66 @@
 //! The model solution of the server in lab 3. `cargo lab answer` shows it task by task.
 //!
 //! The `//@` lines say which task writes what; `tools/lab/src/kit/answers/model.rs` defines them.
+//!
+//! ## 3a.2
+//! A handler encodes its operation, including a get, and submits it to Raft. If
+//! Raft refuses, it replies `WrongLeader`. It holds no lock while it calls Raft.
+//!
+//! ## 3a.3
+//! One thread applies each committed operation to the store, in log order, on
+//! every server. A handler replies only after the entry at its index has been
+//! applied.
+//!
+//! Not safe yet: another leader's entry may take that index, and a retry is
+//! applied twice. Tasks 4 and 5 fix that.
+//!
+//! ## 3a.4
+//! A handler replies Ok only if its own operation has been applied, and not
+//! another leader's at the same index. It gives up if the server is deposed, or
+//! after a timeout, because an isolated leader never finds out.
+//!
+//! Not safe yet: a retry is still applied twice. Task 5 detects duplicates.
+//!
+//! ## 3a.5
+//! A retry can be in the log twice, but must take effect once. So each server
+//! remembers each client's last sequence number, and skips any operation that is
+//! not newer. It decides that when it applies the entry, so that all servers
+//! agree.
+//!
+//! ## 3b.1
+//! After applying an entry, each server checks whether the log has reached its
+//! limit. If so, it gives Raft a snapshot of the store and the sessions, with
+//! the index of that entry.
+//!
+//! Not safe yet: nothing reads a snapshot, so a server can lose its data. Tasks
+//! 2 and 3 restore it.
+//!
+//! ## 3b.2
+//! A restarted server restores the store and the sessions from its saved
+//! snapshot, before it applies any entry. A new server's snapshot is empty.
+//!
+//! Not safe yet: a server ignores a snapshot from the leader. Task 3 installs
+//! it.
+//!
+//! ## 3b.3
+//! A snapshot from Raft replaces the whole state, including the sessions and the
+//! last applied index. Handlers that were waiting must wake up and check again.
+//!
+//! ## 3c.1
+//! A get first asks Raft for a read index, without holding the lock. If there is
+//! one, it needs no log entry. Otherwise it goes through the log, as before.
+//!
+//! Not safe yet: the store may not have reached that index, so the value can be
+//! stale. Task 2 waits for it.
+//!
+//! ## 3c.2
+//! A get reads the store only once the service has applied its read index. If
+//! that takes too long, it goes through the log instead.
+//!
+//! ## 3d.1
+//! A swap compares and writes in one step, when its entry is applied. The server
+//! remembers the reply, so that a duplicate gets the same one, even if the swap
+//! has failed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,6 +1,179 @@
 //! The model solution of lab 2. `cargo lab answer` shows it task by task.
 //!
 //! The `//@` lines say which task writes what; `tools/lab/src/kit/answers/model.rs` defines them.
+//!
+//! ## 2a.1
+//! A server grants at most one vote per term, and denies a request with a stale
+//! term. Any higher term makes it a follower of that term, with no vote. The
+//! same candidate gets the same answer again.
+//!
+//! ## 2a.2
+//! A server follows the leader of its current term, and rejects an earlier one.
+//! A heartbeat from that leader resets the election timer, and so does granting
+//! a vote. A heartbeat never clears the vote of its own term.
+//!
+//! ## 2a.3
+//! When its timer expires, a server starts the next term, votes for itself, and
+//! asks all others in parallel, without holding its lock. A vote counts only if
+//! the server is still a candidate in the term of the request. A majority of all
+//! servers makes it leader.
+//!
+//! ## 2a.4
+//! A new leader sends heartbeats at once, and then about ten per second, until
+//! its term as leader ends. It steps down if a reply has a higher term. A single
+//! server wins on its own vote.
+//!
+//! ## 2b.1
+//! A leader appends the command to its log with its current term, and returns at
+//! once with the entry's index and term. Any other server refuses. The check and
+//! the append are one atomic step.
+//!
+//! ## 2b.2
+//! One thread delivers each committed entry to the service, once and in log
+//! order. It holds no lock while it sends, and sleeps while there is nothing to
+//! deliver.
+//!
+//! Not safe yet: the follower accepts any entries without checking its log. Task
+//! 4 adds the consistency check.
+//!
+//! ## 2b.3
+//! A candidate sends the index and term of its last entry. A voter denies its
+//! vote if its own log is more up to date: the last term decides, and the length
+//! only breaks a tie.
+//!
+//! Not safe yet: the follower still accepts any entries. Task 4 adds the
+//! consistency check.
+//!
+//! ## 2b.4
+//! A follower accepts entries only if it has the one before them. It truncates
+//! its log only at an entry whose term conflicts, so a delayed request removes
+//! nothing. It commits no further than this request has matched.
+//!
+//! ## 2b.5
+//! The leader sends each follower the entries that it lacks, on each command and
+//! each heartbeat. A reply acknowledges only what its request contained, and
+//! only in that term; each new term as leader starts with no acknowledgements.
+//! An entry of the current term is committed once a majority has it.
+//!
+//! ## 2b.6
+//! After a rejection, the leader retries from an earlier entry at once, until
+//! the logs match. It ignores a rejection that is out of date, and never goes
+//! back past what the follower has acknowledged. Conflict hints are optional.
+//!
+//! ## 2c.1
+//! Save the term and the vote after each change, before you release the lock.
+//! They change in three places: where a request or a reply has a higher term,
+//! where you grant a vote, and where you start an election.
+//!
+//! Not safe yet: a crash can still lose acknowledged entries. Task 2 saves the
+//! log.
+//!
+//! ## 2c.2
+//! Save the log after each change, before you release the lock. It changes in
+//! two places: where the leader appends a command, and where a follower appends
+//! or replaces entries. A request that changes nothing needs no save.
+//!
+//! ## 2d.1
+//! `snapshot` discards the log up to an index, and saves the rest with the
+//! snapshot in one step. Every use of an index must allow for the discarded
+//! entries. After a restart, the server has committed and applied everything in
+//! its snapshot.
+//!
+//! ## 2d.2
+//! A follower installs a snapshot only if it is ahead of the commit index. It
+//! keeps the entries after it if its log matches there, and otherwise discards
+//! the whole log. The thread that delivers entries also delivers the snapshot,
+//! so that they stay in order.
+//!
+//! ## 2d.3
+//! A leader sends its snapshot to a follower that needs a discarded entry, with
+//! the index and term that belong to those bytes. It keeps at most one in flight
+//! to each follower, and goes on sending heartbeats. The reply acknowledges the
+//! snapshot that was sent.
+//!
+//! ## 2e.1
+//! On a leader, `read_index` returns the commit index. Any other server returns
+//! an error.
+//!
+//! Not safe yet: a new or a deposed leader returns an index that is too low.
+//! Tasks 2 and 3 fix that.
+//!
+//! ## 2e.2
+//! A new leader does not know which of its entries are committed. So
+//! `read_index` returns an error until the entry at the commit index is from the
+//! current term.
+//!
+//! Not safe yet: a deposed leader still returns an index. Task 3 confirms its
+//! leadership.
+//!
+//! ## 2e.3
+//! Before `read_index` returns, a majority must reply in this term to requests
+//! that were sent after the call began. It waits for that without holding the
+//! lock. It returns an error after a timeout, or if its term as leader ends.
+//!
+//! ## 2e.4
+//! Concurrent reads share their heartbeats, with at most one such request in
+//! flight to each follower. A read that starts meanwhile waits for the next
+//! request: the one in flight cannot confirm it.
+//!
+//! ## 2f.1
+//! A server uses the last configuration in its log, committed or not, or else
+//! the initial one. A server that `make` has created behaves as before.
+//!
+//! Not safe yet: majorities still count all peers. Tasks 2 and 8 count only the
+//! voters, and task 7 keeps the configuration in snapshots.
+//!
+//! ## 2f.2
+//! Elections and commits need a majority of the current voters, and no other
+//! server counts. A server that is not a voter starts no election, but keeps its
+//! timer running.
+//!
+//! Not safe yet: a snapshot loses the configuration, and reads count all peers.
+//! Tasks 7 and 8 fix that.
+//!
+//! ## 2f.3
+//! A leader appends a new configuration like a command, if it differs by exactly
+//! one server. It takes effect at once, so the new voters commit it. The leader
+//! sends nothing more to a server that it is removing.
+//!
+//! Not safe yet: two changes can overlap, and elect two leaders. Task 4 prevents
+//! that.
+//!
+//! ## 2f.4
+//! A leader starts a change only once the previous one is committed, and it has
+//! committed an entry of its own term. Both facts come from the log, because a
+//! leader can inherit a change.
+//!
+//! Not safe yet: a snapshot loses the configuration, and reads count all peers.
+//! Tasks 7 and 8 fix that.
+//!
+//! ## 2f.5
+//! A new server first receives the log as a learner, which counts towards no
+//! majority. A later call makes it a voter, once it has replied and is nearly up
+//! to date. Another change, or an election, abandons the learner.
+//!
+//! Not safe yet: a snapshot loses the configuration, and reads count all peers.
+//! Tasks 7 and 8 fix that.
+//!
+//! ## 2f.6
+//! While a server knows that a leader is alive, it denies every vote request,
+//! and does not adopt its term. That knowledge expires after the shortest
+//! election timeout, also on a leader whose majority has stopped replying.
+//!
+//! Not safe yet: a snapshot loses the configuration, and reads count all peers.
+//! Tasks 7 and 8 fix that.
+//!
+//! ## 2f.7
+//! A snapshot carries the configuration as of its last entry, because the log no
+//! longer does. Raft saves and sends it with that attachment, and the service
+//! gets it without.
+//!
+//! Not safe yet: reads still count all peers. Task 8 counts only the voters.
+//!
+//! ## 2f.8
+//! A read needs confirmations from a majority of the current voters, and a
+//! learner's reply confirms nothing. A service on this Raft skips configuration
+//! entries, but counts their indexes.
 
 use std::time::Duration;
 

@@ -1,6 +1,36 @@
 //! The model solution of the controller in lab 4. `cargo lab answer` shows it task by task.
 //!
 //! The `//@` lines say which task writes what; `tools/lab/src/kit/answers/model.rs` defines them.
+//!
+//! ## 4a.1
+//! The groups' shares of the shards differ by at most one. As few shards as
+//! possible change their owner, and the same input always gives the same result.
+//!
+//! ## 4a.4
+//! The controller appends the first configuration to the configuration log,
+//! installs each shard at its group, and then marks the configuration as done.
+//! It retries each step until the group replies.
+//!
+//! ## 4b.4
+//! For each shard whose owner changes, the controller freezes it at the old
+//! group, installs its data at the new one, and only then deletes the old copy.
+//! If Freeze returns no data, that migration has already finished.
+//!
+//! Not safe yet: a controller that crashes, or a second one, can leave a change
+//! half done. 4C handles both.
+//!
+//! ## 4c.1
+//! Before it makes a change, a controller finishes the newest configuration,
+//! unless that is done. It repeats all of its steps, because each can safely be
+//! repeated.
+//!
+//! Not safe yet: two controllers can carry out different configurations with one
+//! number. Task 2 lets one win.
+//!
+//! ## 4c.2
+//! A controller carries out its configuration only if its line came first in the
+//! log; otherwise it starts over from the winner's. It stops retrying a step
+//! once another controller has marked that configuration as done.
 
 //@ 4a.1 adds
 use std::cmp::Reverse;

@@ -1,6 +1,16 @@
 //! The model solution of the replica in lab 4. `cargo lab answer` shows it task by task.
 //!
 //! The `//@` lines say which task writes what; `tools/lab/src/kit/answers/model.rs` defines them.
+//!
+//! ## 4a.2
+//! `Replica` submits a request to Raft, and returns the state machine's reply to
+//! that very entry, or gives up after a timeout. Its first use is Install, which
+//! makes a group serve a shard, unless it is a duplicate.
+//!
+//! ## 4c.3
+//! A replica takes a snapshot of its whole state machine when the log reaches
+//! its limit. It restores that state after a restart, and when Raft delivers a
+//! snapshot.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

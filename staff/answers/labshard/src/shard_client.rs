@@ -1,6 +1,33 @@
 //! The model solution of the client in lab 4. `cargo lab answer` shows it task by task.
 //!
 //! The `//@` lines say which task writes what; `tools/lab/src/kit/answers/model.rs` defines them.
+//!
+//! ## 4a.5
+//! The client sends an operation to the shard's owner in its cached
+//! configuration. After `NotHere` or silence, it rereads the configuration and
+//! retries, with the same sequence number.
+//!
+//! ## 4d.4
+//! The client prepares each shard in turn, commits only if all vote Yes, and
+//! sends the decision to every shard that it has asked. After a conflict, it
+//! holds no locks, pauses for a random time, and starts a new attempt.
+//!
+//! ## 4e.2
+//! After all Yes votes, the coordinator proposes Commit to the primary shard. It
+//! then resolves with the decision that it gets back, which may be Abort.
+//!
+//! ## 4e.3
+//! Once another attempt has blocked a transaction for too long, the client
+//! proposes Abort to that attempt's primary shard. It then resolves the locked
+//! shard with the decision that it gets back, which may be Commit.
+//!
+//! ## 4e.4
+//! A get, put or append that is rejected asks which attempt has locked its key.
+//! It recovers that attempt after the same timeout as a transaction does.
+//!
+//! ## 4f.3
+//! Each retry of a Prepare, Resolve or Decide looks up the shard's owner again.
+//! Neither silence nor `NotHere` counts as a reply.
 
 //@ 4d.4 adds
 use std::collections::BTreeMap;

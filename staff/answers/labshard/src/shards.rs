@@ -1,6 +1,58 @@
 //! The model solution of the shard server in lab 4. `cargo lab answer` shows it task by task.
 //!
 //! The `//@` lines say which task writes what; `tools/lab/src/kit/answers/model.rs` defines them.
+//!
+//! ## 4a.3
+//! A group executes an operation only if it serves the key's shard when the
+//! entry is applied. Each shard has its own data and sessions. A rejection
+//! leaves the session alone, because the client will retry.
+//!
+//! ## 4b.1
+//! Freeze makes a group stop serving a shard, if its configuration number is
+//! newer. A duplicate gets the same reply, because the first may have been lost.
+//!
+//! Not safe yet: the reply has no data, so a migration would lose the shard.
+//! Task 2 transfers it.
+//!
+//! ## 4b.2
+//! Freeze returns the shard's data together with its sessions, and Install
+//! starts from both. Without the sessions, the new group would execute a retry
+//! again.
+//!
+//! ## 4b.3
+//! Delete discards a shard's data only if it is frozen with that same
+//! configuration number. The number stays, so that a delayed Install has no
+//! effect.
+//!
+//! ## 4d.1
+//! A shard votes Yes if no other attempt has locked its keys, and all its
+//! conditions hold. Only that vote changes anything: it locks every key that the
+//! attempt reads or writes. A duplicate gets the same vote.
+//!
+//! Not safe yet: gets, puts and appends ignore the locks. Task 2 makes them
+//! wait.
+//!
+//! ## 4d.2
+//! A get, put or append is rejected while its key is locked. Even a get must
+//! wait, because the attempt may have committed on another shard already.
+//!
+//! ## 4d.3
+//! Resolve releases an attempt's locks, and applies its writes once if it has
+//! committed. The shard remembers that the attempt is over, so that a late
+//! Prepare locks nothing.
+//!
+//! ## 4e.1
+//! The primary shard records the first proposal for an attempt, and replies with
+//! it from then on. An attempt that is older than the client's latest gets
+//! Abort.
+//!
+//! ## 4f.1
+//! A frozen shard executes no Prepare, Resolve or Decide. Its data may be at the
+//! next group already, where such a change would be missing.
+//!
+//! ## 4f.2
+//! A shard's locks, prepared operations, resolved attempts and decisions migrate
+//! with its data. Snapshots include them too.
 
 use std::collections::BTreeMap;
 

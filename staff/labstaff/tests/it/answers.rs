@@ -177,6 +177,22 @@ fn every_task_has_an_answer_without_the_functions_of_later_stages() {
 }
 
 #[test]
+fn every_answer_opens_with_its_goal_in_two_or_three_sentences() {
+    let folder = kit(&WITH_ANSWERS);
+    let catalog = Catalog::load().expect("it is valid");
+    let tasks: BTreeSet<_> =
+        catalog.tests.iter().filter_map(|test| Some((test.stage(), test.task?))).collect();
+    for (stage, task) in tasks {
+        let answer = expect(folder.path(), &["answer", stage, &task.to_string()], 0, "");
+        let (opening, _) = answer.split_once("\n\n// The answer to").unwrap_or_else(|| panic!("{answer}"));
+        assert!(opening.lines().all(|line| line.starts_with("//") && line.len() <= 80), "{opening}");
+        let goal = opening.split("\n//\n").next().unwrap_or_default();
+        let sentences = goal.split_whitespace().filter(|word| word.ends_with('.')).count();
+        assert!((2..=3).contains(&sentences), "{goal}");
+    }
+}
+
+#[test]
 fn an_answer_has_an_independent_stage_only_if_the_learner_has_passed_it() {
     let (folder, catalog) = (kit(&WITH_ANSWERS), Catalog::load().expect("it is valid"));
     let answer = |task: [&str; 2], passed: &[&str]| {
@@ -211,19 +227,10 @@ fn the_command_shows_the_current_task_and_compares_a_stage() {
         assert_eq!(expect(kit, &["answer", name], 0, ""), first);
     }
     expect(kit, &["answer", "2a::task_1", "3"], 2, "2a::task_1 already names task 1 of 2A");
-    let later = expect(
-        kit,
-        &["answer", "2c", "1"],
-        0,
-        "from the answer to task 3 of 2A:\n//   State    votes: usize\n",
-    );
-    for part in [
-        "//   State    fn has_role(&self, role: Role, term: Term) -> bool\n",
-        "        // REMOVED: state.observe_term(args.term);\n        self.observe_and_persist(&mut state, args.term); // NEW\n",
-        "    // NEW: all of this\n    /// Calls `observe_term`",
-    ] {
-        assert!(later.contains(part), "{later}");
-    }
+    let later = expect(kit, &["answer", "2c", "1"], 0, "// Not safe yet: a crash can still lose");
+    assert!(later.starts_with("// Save the term and the vote after each change"), "{later}");
+    assert!(later.contains("\n        self.observe_and_persist(&mut state, args.term);\n"), "{later}");
+    assert!(!later.contains("state.observe_term(args.term)"), "{later}");
     expect(kit, &["answer", "2b::fault_storm"], 2, "belongs to no single task");
     expect(kit, &["answer", "2b", "7"], 2, "2B has no task 7; its tasks are 1 to 6");
     expect(kit, &["answer", "5a"], 2, "The stages with answers are 2a, 2b, 2c, 2d, 2e,");

@@ -4,58 +4,93 @@ use labgrading::find_todos;
 
 use crate::kit::answers::{Answer, Task};
 use crate::lint::{CodeLine, Item, adopt_names, code_lines};
-use crate::terminal::{BAD, DULL, GOOD, STRONG, fitted, painted};
+use crate::terminal::{BAD, GOOD, STRONG, fitted, painted};
 
 /// The unchanged lines that a comparison shows on each side of a change.
 const CONTEXT: usize = 1;
 
-/// The answer to a task, as Rust code. Comments mark what it changes, and list what it borrows.
-pub(crate) fn task(task: &Task, answer: &Answer<'_>) -> String {
-    let tokens =
-        |item: &Item| Vec::from_iter(code_lines(&item.text).into_iter().flat_map(|line| line.tokens));
-    let has_same_code = |item: &Item| answer.before.iter().any(|earlier| tokens(earlier) == tokens(item));
-    let advice = match answer.written.iter().all(has_same_code) {
-        true => "The model solution needs no new code here. These parts already do the task.",
-        false => "It is part of one model solution, so adapt it to your own fields and helpers.",
-    };
-    let mut text = format!("// The answer to {task}, in {}.\n// {advice}\n", answer.path);
-    for group in answer.borrowed.chunk_by(|one, next| one.0 == next.0) {
-        text += &format!("//\n// It uses, from the answer to {}:\n", group[0].0);
-        for (_, declaration) in group {
-            text += &format!("//   {:<8} {}\n", declaration.owner, declaration.signature);
+/// The answer to a task, as Rust code: its `goal` in a comment, and then the items that it writes in each file. With
+/// `has_marks`, a margin beside the code marks the lines that are new.
+pub(crate) fn task(task: &Task, goal: &[String], answers: &[Answer<'_>], has_marks: bool) -> String {
+    let mut text = String::new();
+    for line in goal {
+        text += &format!("{}\n", format!("// {line}").trim_end());
+    }
+    for answer in answers {
+        if !text.is_empty() {
+            text.push('\n');
+        }
+        text += &format!("// The answer to {task}, in {}.\n", answer.path);
+        if has_no_new_code(answer) {
+            text += "// The model solution needs no new code here. These parts already do the task.\n";
+        }
+        for (is_new, line) in code_of(answer) {
+            text += &match is_new {
+                _ if !has_marks || line.is_empty() => line,
+                true => painted(GOOD, format!("+ {line}")),
+                false => format!("  {line}"),
+            };
+            text.push('\n');
         }
     }
-    for block in answer.written.chunk_by(|one, next| one.block == next.block) {
-        let header = &block[0].block;
-        let indentation = if header.is_empty() { "" } else { "    " };
-        let items = Vec::from_iter(block.iter().map(|item| highlighted(item, &answer.before, indentation)));
-        text += &match header.is_empty() {
-            true => format!("\n{}", items.join("\n")),
-            false => format!("\n{header}\n{}}}\n", items.join("\n")),
-        };
+    if has_marks {
+        text += &format!(
+            "\nLines with + are new or changed. Redirected to a file, the code has no marks.\n\
+             If it does not fit your design, you can replace your files with the model's:\n  \
+             cargo lab answer {} {} --apply\n",
+            task.stage, task.number
+        );
     }
     text
 }
 
-/// An item, marked as new, or else with the lines of code that differ from its earlier version marked.
-fn highlighted(item: &Item, before: &[Item], indentation: &str) -> String {
+/// True if an answer changes only comments.
+fn has_no_new_code(answer: &Answer<'_>) -> bool {
+    let tokens =
+        |item: &Item| code_lines(&item.text).into_iter().flat_map(|line| line.tokens).collect::<Vec<_>>();
+    answer.written.iter().all(|item| answer.before.iter().any(|earlier| tokens(earlier) == tokens(item)))
+}
+
+/// The lines of an answer's items, in their `impl` blocks. Each says whether it differs from the item's earlier version.
+fn code_of(answer: &Answer<'_>) -> Vec<(bool, String)> {
+    let mut lines = Vec::new();
+    for block in answer.written.chunk_by(|one, next| one.block == next.block) {
+        let header = &block[0].block;
+        let indentation = if header.is_empty() { "" } else { "    " };
+        lines.push((false, String::new()));
+        lines.extend(header.lines().map(|line| (false, line.to_owned())));
+        for (index, item) in block.iter().enumerate() {
+            if index > 0 {
+                lines.push((false, String::new()));
+            }
+            for (is_new, line) in changes_to(item, &answer.before) {
+                lines.push((is_new, format!("{indentation}{line}").trim_end().into()));
+            }
+        }
+        if !header.is_empty() {
+            lines.push((false, "}".into()));
+        }
+    }
+    lines
+}
+
+/// The lines of an item, each with whether its version in `before` lacks it.
+fn changes_to<'a>(item: &'a Item, before: &'a [Item]) -> Vec<(bool, &'a str)> {
     let earlier = before.iter().find(|earlier| !item.name.is_empty() && earlier.path() == item.path());
-    let [old, new] = [earlier.unwrap_or(item), item].map(|item| Vec::from_iter(item.text.lines()));
-    let is_code = |text: &str| !text.is_empty() && !text.trim_start().starts_with("//");
-    let lines = diff(&old, &new, |line| line.trim().into()).into_iter().map(|line| match line {
-        Line::Removed(text) if is_code(text) => {
-            let (margin, code) = text.split_at(text.len() - text.trim_start().len());
-            format!("{indentation}{margin}{}\n", painted(DULL, format!("// REMOVED: {code}")))
+    let old: Vec<&str> = earlier.map_or("", |earlier| &earlier.text).lines().collect();
+    let new: Vec<&str> = item.text.lines().collect();
+    // A statement may move into a new block, but only its indentation tells one closing brace from another.
+    let key =
+        |line: &&str| if line.trim_start().starts_with('}') { (*line).into() } else { line.trim().into() };
+    let mut lines = Vec::new();
+    for line in diff(&old, &new, key) {
+        match line {
+            Line::Kept(text) => lines.push((false, *text)),
+            Line::Added(text) => lines.push((true, *text)),
+            Line::Removed(_) => {}
         }
-        Line::Added(text) if is_code(text) => {
-            format!("{indentation}{}\n", painted(GOOD, format!("{text} // NEW")))
-        }
-        Line::Removed(_) => String::new(),
-        Line::Kept(&"") | Line::Added(&"") => "\n".into(),
-        Line::Kept(text) | Line::Added(text) => format!("{indentation}{text}\n"),
-    });
-    let mark = earlier.is_none().then(|| format!("{indentation}{}\n", painted(GOOD, "// NEW: all of this")));
-    mark.into_iter().chain(lines).collect()
+    }
+    lines
 }
 
 /// Compares what a stage writes in one file with the student's items, each of which comes with the path of its file.
@@ -180,16 +215,31 @@ mod tests {
     use crate::lint::items;
 
     #[test]
+    fn marks_are_beside_the_code_and_only_on_request() {
+        let code =
+            |more: &str| format!("impl State {{\n    fn step() {{\n        old();\n{more}    }}\n}}\n");
+        let after = code("\n        if due {\n            new();\n        }\n");
+        let answer =
+            Answer { path: "raft.rs", before: items(&code("")).unwrap(), written: items(&after).unwrap() };
+        let answers = [answer];
+        let goal = ["Step.".into(), String::new(), "Not safe yet.".into()];
+        let text = |has_marks| {
+            let text = task(&Task { stage: "2b".into(), number: 6 }, &goal, &answers, has_marks);
+            anstream::adapter::strip_str(&text).to_string()
+        };
+        let opening = "// Step.\n//\n// Not safe yet.\n\n// The answer to task 6 of 2B, in raft.rs.\n\n";
+        assert_eq!(text(false), format!("{opening}{after}"));
+        let marked =
+            "          old();\n\n+         if due {\n+             new();\n+         }\n      }\n  }\n";
+        assert!(text(true).contains(marked) && text(true).ends_with("2b 6 --apply\n"), "{}", text(true));
+    }
+
+    #[test]
     fn a_comparison_pairs_functions_by_name() {
         let model = "impl State {\n fn same() { 1 }\n fn moved() {\n  a();\n  b();\n }\n fn helper() {}\n}";
         let own = "impl State { /* Mine. */ fn same() {\n1\n} fn later() { todo!(\"2C\") } }\n\
                    impl Raft {\n fn moved() {\n    a();\n    c();\n }\n fn mine() {}\n}";
-        let answer = Answer {
-            path: "raft.rs",
-            before: Vec::new(),
-            borrowed: Vec::new(),
-            written: items(model).unwrap(),
-        };
+        let answer = Answer { path: "raft.rs", before: Vec::new(), written: items(model).unwrap() };
         let students = Vec::from_iter(items(own).unwrap().into_iter().map(|item| ("raft/log.rs", item)));
         let text = anstream::adapter::strip_str(&comparison("2b", &answer, &students, 200)).to_string();
         assert_eq!(

@@ -28,8 +28,8 @@ Show a task's answer, or compare a stage with your code.
 The answers form one model solution of all stages, for self-study. A kit has them only if it was created with \
 --with-answers. Without --apply, this command never changes your files.
 
-Without arguments, it shows the answer to the task that you are working on: whole functions, with the new lines marked, \
-and the signatures of what they use from earlier answers. `cargo lab answer 2b 3` shows the answer to \
+Without arguments, it shows the answer to the task that you are working on: what the task must achieve in any \
+design, and then whole functions. On a terminal, a margin marks the new lines. `cargo lab answer 2b 3` shows the answer to \
 task 3 of 2B. `cargo lab answer 2b` compares your code with the model solution at the end of 2B, \
 function by function, so it reveals all of that stage's answers.
 
@@ -95,17 +95,20 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> 
         let scope = Scope::new(catalog, &answers, task.unwrap_or(last), is_written)?;
         return apply::run(catalog, kit, &answers, &scope);
     }
-    let texts = match task {
-        Some(task) => Vec::from_iter(
-            answers.of(task, task, is_written)?.iter().map(|answer| show::answers::task(task, answer)),
-        ),
+    let text = match task {
+        Some(task) => {
+            let written = answers.of(task, task, is_written)?;
+            show::answers::task(task, answers.goal(task), &written, terminal::size().is_some())
+        }
         None => {
-            let compared =
-                answers.of(first, last, is_written)?.into_iter().map(|answer| compare(kit, &stage, &answer));
-            compared.collect::<Result<_, Error>>()?
+            let mut comparisons = Vec::new();
+            for answer in answers.of(first, last, is_written)? {
+                comparisons.push(compare(kit, &stage, &answer)?);
+            }
+            comparisons.join("\n")
         }
     };
-    put(texts.join("\n"));
+    put(text);
     Ok(())
 }
 

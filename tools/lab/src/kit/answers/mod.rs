@@ -3,12 +3,10 @@
 //! They are in an archive, so that a search in the editor does not reveal them. A kit has answers if and only if it has
 //! that file.
 
-mod borrowed;
 mod model;
 
 use std::collections::BTreeSet;
 
-use self::borrowed::{Declaration, borrowed};
 pub use self::model::Model;
 pub(crate) use self::model::Task;
 use crate::error::Error;
@@ -56,8 +54,6 @@ pub(crate) struct Answer<'a> {
     pub(crate) before: Vec<Item>,
     /// The items that they add or change.
     pub(crate) written: Vec<Item>,
-    /// What those items use from earlier tasks.
-    pub(crate) borrowed: Vec<(&'a Task, Declaration)>,
 }
 
 impl Answers {
@@ -86,6 +82,11 @@ impl Answers {
     /// The tasks that have an answer, in order.
     pub(crate) fn tasks(&self) -> BTreeSet<&Task> {
         self.0.iter().flat_map(|(_, model)| model.tasks()).collect()
+    }
+
+    /// The lines that say what a task must achieve in any design. The archive of an earlier release has none.
+    pub(crate) fn goal(&self, task: &Task) -> &[String] {
+        self.0.iter().find_map(|(_, model)| model.goal(task)).unwrap_or_default()
     }
 
     /// The student's file at `path` once the tasks for which `is_done` holds are written.
@@ -119,12 +120,7 @@ impl Answers {
             let before = split(model.code(is_before))?;
             let mut written = split(model.code(|task| is_before(task) || (first..=last).contains(&task)))?;
             written.retain(|item| !before.contains(item));
-            answers.extend((!written.is_empty()).then(|| Answer {
-                path,
-                borrowed: borrowed(model, &before, &written),
-                before,
-                written,
-            }));
+            answers.extend((!written.is_empty()).then(|| Answer { path, before, written }));
         }
         Ok(answers)
     }

@@ -11,7 +11,11 @@
 //!
 //! Optional stages can be taken in any order that respects their prerequisites. A line therefore exists once its own
 //! task is done, and the tasks of all statements around it. A `//@ 2f.8 adds` in a function from 3A needs both.
+//!
+//! In the file's opening comment, a heading such as `## 2b.3` begins that task's goal: two or three sentences that hold for
+//! any design. If the code is unsafe until a later task, a second paragraph says so. The lines are printed as they are.
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
 use labtrace::report::indentation;
@@ -30,6 +34,12 @@ pub(crate) struct Task {
 }
 
 impl Task {
+    /// Parses a name such as `2b.3`.
+    fn parse(name: &str) -> Option<Task> {
+        let (stage, number) = name.split_once('.')?;
+        Some(Task { stage: stage.into(), number: number.parse().ok()? })
+    }
+
     /// True if `earlier` must be written before this task.
     pub(crate) fn needs(&self, earlier: &Task) -> bool {
         builds_on(&self.stage, &earlier.stage)
@@ -47,6 +57,7 @@ impl Display for Task {
 #[derive(Debug)]
 pub struct Model {
     lines: Vec<Line>,
+    goals: BTreeMap<Task, Vec<String>>,
 }
 
 #[derive(Debug, Default)]
@@ -102,7 +113,11 @@ impl Model {
             let length = statement_length(&lines[start..]);
             lines[start + 1..start + length].iter_mut().for_each(|line| line.added_by.push(task.clone()));
         }
-        Ok(Model { lines })
+        Ok(Model { lines, goals: read_goals(text) })
+    }
+
+    pub(crate) fn goal(&self, task: &Task) -> Option<&[String]> {
+        self.goals.get(task).map(Vec::as_slice)
     }
 
     /// The tasks that change this file, in order.
@@ -217,6 +232,19 @@ fn join<'a>(texts: impl Iterator<Item = &'a str>) -> String {
     code
 }
 
+/// The goals in the opening comment of a file.
+fn read_goals(text: &str) -> BTreeMap<Task, Vec<String>> {
+    let comment: Vec<&str> = text.lines().map_while(|line| line.strip_prefix("//!")).map(str::trim).collect();
+    let mut goals = BTreeMap::new();
+    for section in comment.join("\n").split("\n## ").skip(1) {
+        let mut lines = section.trim_end().lines();
+        if let Some(task) = lines.next().and_then(Task::parse) {
+            goals.insert(task, lines.map(String::from).collect());
+        }
+    }
+    goals
+}
+
 /// Adds a line of the file to `line`. Returns true if that completes it.
 fn read_line(text: &str, line: &mut Line) -> Result<bool, String> {
     let Some(directive) = text.trim_start().strip_prefix(DIRECTIVE) else {
@@ -229,8 +257,7 @@ fn read_line(text: &str, line: &mut Line) -> Result<bool, String> {
     let malformed =
         || format!("expected `{DIRECTIVE} 2b.3` and then `adds`, `replaces: CODE` or `removes: CODE`");
     let (task, action) = directive.trim().split_once(' ').ok_or_else(malformed)?;
-    let (stage, number) = task.split_once('.').ok_or_else(malformed)?;
-    let task = Task { stage: stage.into(), number: number.parse().map_err(|_| malformed())? };
+    let task = Task::parse(task).ok_or_else(malformed)?;
     let previous = line.earlier.last().map(|(earlier, _)| earlier).or(line.added_by.first());
     if previous.is_some_and(|previous| !task.needs(previous)) {
         return Err("the directives of a line must be in order: each task must need the one before".into());
