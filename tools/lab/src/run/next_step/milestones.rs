@@ -52,9 +52,8 @@ impl Work<'_> {
             return self.summary(suffix);
         }
         format!(
-            "Every required stage is complete.\n\
-             Next, look for rare failures:\n      cargo lab test --seeds {MANY_SEEDS}{suffix}\n\
-             Then pack your work for submission:\n      cargo lab submit\n"
+            "Every required stage is complete. Look for rare failures, and then submit:\n      \
+             cargo lab test --seeds {MANY_SEEDS}{suffix}\n      cargo lab submit\n"
         )
     }
 
