@@ -194,12 +194,9 @@ fn every_answer_opens_with_its_goal_in_two_or_three_sentences() {
 
 #[test]
 fn an_answer_has_an_independent_stage_only_if_the_learner_has_passed_it() {
-    let (folder, catalog) = (kit(&WITH_ANSWERS), Catalog::load().expect("it is valid"));
+    let folder = kit(&WITH_ANSWERS);
     let answer = |task: [&str; 2], passed: &[&str]| {
-        let grade = json!({"source": "", "summary": "", "cause": "", "is_line": false});
-        let tests = catalog.tests.iter().filter(|test| passed.contains(&test.stage()));
-        let tests = Map::from_iter(tests.map(|test| (test.id.clone(), grade.clone())));
-        hand_in(folder.path(), "target/lab", &[("status.json", &json!({"tests": tests}).to_string())]);
+        record_as_passed(folder.path(), passed);
         let mut command = lab_in(folder.path(), &["answer", task[0], task[1]]);
         let output = command.env("CARGO_TARGET_DIR", folder.path().join("target")).output();
         String::from_utf8(output.expect("it can be run").stdout).expect("it is text")
@@ -266,8 +263,7 @@ fn stages_with_todos(code: &str) -> BTreeSet<&str> {
 /// Records that all tests of these stages have passed.
 fn record_as_passed(kit: &Path, stages: &[&str]) {
     let catalog = Catalog::load().expect("it is valid");
-    let passed =
-        json!({ "source": "", "class": null, "summary": "", "cause": "", "is_line": false, "seed": null });
+    let passed = json!({"source": "", "summary": "", "cause": "", "is_line": false});
     let tests = catalog.tests.iter().filter(|test| stages.contains(&test.stage()));
     let tests: Map<_, _> = tests.map(|test| (test.id.clone(), passed.clone())).collect();
     hand_in(kit, "target/lab", &[("status.json", &json!({ "tests": tests }).to_string())]);
