@@ -50,18 +50,6 @@ pub use self::messages::{
 };
 pub use self::server::KvServer;
 
-/// The hash of the files this crate was built from.
-pub const SOURCE_HASH: &str = env!("LABKV_SOURCE");
-
-#[doc(hidden)]
-pub const SOURCE_FILES: &str = env!("LABKV_FILES");
-
-/// True if the student's service calls Raft's `read_index` (3C).
-pub const HAS_READ_INDEX: bool = cfg!(has_read_index);
-
-/// False while the student's `Guard::admits` is still a stub (3E).
-pub const HAS_GUARD: bool = cfg!(has_guard);
-
 /// One server of the service, on top of one Raft server. To clients, the servers together behave like a single store
 /// that never fails.
 pub trait KvService: Send + Sync + Sized + 'static {
@@ -86,19 +74,21 @@ pub trait KvService: Send + Sync + Sized + 'static {
     /// Handles a write, like [`KvService::get`].
     fn put_append(&self, args: PutAppendArgs) -> PutAppendReply;
 
-    /// Handles a compare-and-swap, like [`KvService::get`] (3D).
-    #[allow(unused_variables)]
-    fn swap(&self, args: SwapArgs) -> SwapReply {
-        todo!("3D: `swap`, in labkv/src/server.rs")
-    }
-
-    /// Registers the three RPC handlers above.
+    /// Registers the RPC handlers.
     fn handlers(self: &Arc<Self>) -> Handlers {
         let (reader, writer, swapper) = (self.clone(), self.clone(), self.clone());
         Handlers::new()
             .with(move |args: GetArgs| reader.get(args))
             .with(move |args: PutAppendArgs| writer.put_append(args))
             .with(move |args: SwapArgs| swapper.swap(args))
+    }
+
+    // ---- Optional stage 3D. ----
+
+    /// Handles a compare-and-swap, like [`KvService::get`] (3D).
+    #[allow(unused_variables)]
+    fn swap(&self, args: SwapArgs) -> SwapReply {
+        todo!("3D: `swap`, in labkv/src/server.rs")
     }
 }
 
@@ -117,6 +107,8 @@ pub trait KvClient: Send + Sync + Sized + 'static {
     /// Appends `value` to the value of `key`. A missing key counts as empty.
     fn append(&self, key: &str, value: &str);
 
+    // ---- Optional stage 3D. ----
+
     /// Compare-and-swap: atomically sets `key` to `new` if its value is `expected`, and returns the previous value. A
     /// missing key counts as empty (3D).
     #[allow(unused_variables)]
@@ -124,6 +116,8 @@ pub trait KvClient: Send + Sync + Sized + 'static {
         todo!("3D: `swap`, in labkv/src/client.rs")
     }
 }
+
+// ---- Optional stage 3E. ----
 
 /// A fencing token: a number that increases with each new holder of a lock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -157,3 +151,17 @@ pub trait KvGuard: Default + Send + 'static {
     /// True if the holder of this token may access the resource: no higher token has been accepted.
     fn admits(&mut self, token: Token) -> bool;
 }
+
+// ---- For the kit. Your code needs none of these. ----
+
+/// The hash of the files this crate was built from.
+pub const SOURCE_HASH: &str = env!("LABKV_SOURCE");
+
+#[doc(hidden)]
+pub const SOURCE_FILES: &str = env!("LABKV_FILES");
+
+/// True if the student's service calls Raft's `read_index` (3C).
+pub const HAS_READ_INDEX: bool = cfg!(has_read_index);
+
+/// False while the student's `Guard::admits` is still a stub (3E).
+pub const HAS_GUARD: bool = cfg!(has_guard);

@@ -64,12 +64,6 @@ use self::transactions::{
     TransactionId, Vote,
 };
 
-/// The hash of the files this crate was built from.
-pub const SOURCE_HASH: &str = env!("LABSHARD_SOURCE");
-
-#[doc(hidden)]
-pub const SOURCE_FILES: &str = env!("LABSHARD_FILES");
-
 /// One server of a group. It serves the installed shards, and never reads the configuration log or contacts another
 /// group.
 ///
@@ -103,6 +97,23 @@ pub trait ShardService: Send + Sync + Sized + 'static {
     /// (4B).
     fn delete(&self, args: DeleteArgs) -> Result<(), WrongLeader>;
 
+    /// Registers the RPC handlers.
+    fn handlers(self: &Arc<Self>) -> Handlers {
+        let [executor, installer, freezer, deleter] = [(); 4].map(|()| self.clone());
+        let [preparer, resolver, decider, inspector] = [(); 4].map(|()| self.clone());
+        Handlers::new()
+            .with(move |args: ExecuteArgs| executor.execute(args))
+            .with(move |args: InstallArgs| installer.install(args))
+            .with(move |args: FreezeArgs| freezer.freeze(args))
+            .with(move |args: DeleteArgs| deleter.delete(args))
+            .with(move |args: PrepareArgs| preparer.prepare(args))
+            .with(move |args: ResolveArgs| resolver.resolve(args))
+            .with(move |args: DecideArgs| decider.decide(args))
+            .with(move |args: LockHolderArgs| inspector.lock_holder(args))
+    }
+
+    // ---- Transactions: optional stages 4D to 4F. ----
+
     /// Evaluates a shard's part of a transaction without changing any value, and votes. A Yes vote locks every key that
     /// the operations read or write. A duplicate gets the same Yes vote, unless it is stale (4D).
     #[allow(unused_variables)]
@@ -130,21 +141,6 @@ pub trait ShardService: Send + Sync + Sized + 'static {
     fn lock_holder(&self, args: LockHolderArgs) -> Result<Option<TransactionId>, WrongLeader> {
         todo!("4E: `lock_holder`, in labshard/src/shards.rs")
     }
-
-    /// Registers the RPC handlers above.
-    fn handlers(self: &Arc<Self>) -> Handlers {
-        let [executor, installer, freezer, deleter] = [(); 4].map(|()| self.clone());
-        let [preparer, resolver, decider, inspector] = [(); 4].map(|()| self.clone());
-        Handlers::new()
-            .with(move |args: ExecuteArgs| executor.execute(args))
-            .with(move |args: InstallArgs| installer.install(args))
-            .with(move |args: FreezeArgs| freezer.freeze(args))
-            .with(move |args: DeleteArgs| deleter.delete(args))
-            .with(move |args: PrepareArgs| preparer.prepare(args))
-            .with(move |args: ResolveArgs| resolver.resolve(args))
-            .with(move |args: DecideArgs| decider.decide(args))
-            .with(move |args: LockHolderArgs| inspector.lock_holder(args))
-    }
 }
 
 /// A client. It runs one operation at a time. Operations never fail: each retries until it succeeds.
@@ -161,6 +157,8 @@ pub trait ShardClient: Send + Sync + Sized + 'static {
 
     /// Appends `value` to the value of `key`. A missing key counts as empty.
     fn append(&self, key: &str, value: &str);
+
+    // ---- Transactions: optional stages 4D to 4F. ----
 
     /// Runs a transaction: its operations take effect in order, exactly once, at a single instant during the call.
     /// Returns the values of its gets, in order. If an `Expect` fails, returns that mismatch, and nothing is written.
@@ -194,3 +192,11 @@ pub trait ShardController: Send + Sync + Sized + 'static {
     /// Finishes the newest configuration, if a controller has left it unfinished (4C).
     fn finish(&self);
 }
+
+// ---- For the kit. Your code needs none of these. ----
+
+/// The hash of the files this crate was built from.
+pub const SOURCE_HASH: &str = env!("LABSHARD_SOURCE");
+
+#[doc(hidden)]
+pub const SOURCE_FILES: &str = env!("LABSHARD_FILES");
