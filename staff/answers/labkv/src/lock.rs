@@ -70,12 +70,20 @@ pub struct Lock {
 //@ 3e.2 replaces: struct State {}
 struct State {
     //@ 3e.2 adds
-    /// The record that this handle last wrote; `None` once the lock is released, or known to be lost.
-    record: Option<Record>,
+    /// `None` once the lock is released, or known to be lost.
+    held: Option<Held>,
+    //@ 3e.2 adds
+}
+
+//@ 3e.2 adds
+/// What a handle knows while it holds the lock.
+#[derive(Clone, Copy, Debug)]
+struct Held {
+    /// The record that this handle last wrote.
+    record: Record,
     //@ 3e.5 adds
     /// The earliest time at which another client can take over that record.
-    expires: Option<Instant>,
-    //@ 3e.2 adds
+    expires: Instant,
 }
 
 /// The value of the lock's key.
@@ -148,15 +156,15 @@ impl KvLock for Lock {
     //@ 3e.5 adds
     fn is_held(&self) -> bool {
         // A flag would not do: a paused machine has no chance to clear it.
-        let state = self.state.lock();
-        state.record.is_some() && state.expires.is_some_and(|expires| Instant::now() < expires)
+        self.state.lock().held.is_some_and(|held| Instant::now() < held.expires)
     }
 
     //@ 3e.2 adds
     fn release(&self) {
         // Clear the state first: another client may hold the lock before the swap's reply arrives.
-        //@ 3e.4 replaces: let Some(record) = self.state.lock().record.take() else { return };
-        let Some(mut record) = self.state.lock().record.take() else { return };
+        let Some(held) = self.state.lock().held.take() else { return };
+        //@ 3e.4 replaces: let record = held.record;
+        let mut record = held.record;
         // The token stays, so that the next holder gets a higher one.
         let free = Record { token: record.token, holder: 0, beats: 0 };
         //@ 3e.4 removes: // If the lease has expired, the swap fails, and leaves the new holder alone.
@@ -191,8 +199,8 @@ impl Lock {
             return None;
         }
         //@ 3e.2 adds
-        //@ 3e.5 replaces: *self.state.lock() = State { record: Some(record) };
-        *self.state.lock() = State { record: Some(record), expires: Some(expires) };
+        //@ 3e.5 replaces: self.state.lock().held = Some(Held { record });
+        self.state.lock().held = Some(Held { record, expires });
         //@ 3e.4 adds
         let lock = self.clone();
         //@ 3e.4 adds
@@ -207,7 +215,7 @@ impl Lock {
         let client = Client::make(self.servers.clone());
         loop {
             thread::sleep(self.lease / 3);
-            if self.state.lock().record != Some(record) {
+            if self.state.lock().held.is_none_or(|held| held.record != record) {
                 return;
             }
             let renewed = Record { beats: record.beats + 1, ..record };
@@ -217,15 +225,15 @@ impl Lock {
             let found = client.swap(&self.name, &record.to_string(), &renewed.to_string());
             let mut state = self.state.lock();
             // During the swap, the lock may have been released, and even acquired again.
-            if state.record != Some(record) {
+            if state.held.is_none_or(|held| held.record != record) {
                 return;
             }
             if found != record.to_string() {
-                state.record = None;
+                state.held = None;
                 return;
             }
-            //@ 3e.5 replaces: *state = State { record: Some(renewed) };
-            *state = State { record: Some(renewed), expires: Some(expires) };
+            //@ 3e.5 replaces: state.held = Some(Held { record: renewed });
+            state.held = Some(Held { record: renewed, expires });
             record = renewed;
         }
     }

@@ -316,52 +316,87 @@ enum Stored {
 
 #[labrpc::traced]
 impl RaftServer for Raft {
-    //@ 2a.1 adds
+    //@ 2f.1 adds
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
+        let all = Configuration::new(0..peers.len());
+        let raft = Raft::make_reconfigurable(peers, me, all, persister, apply);
+        // No request can arrive before this function returns.
+        raft.state.lock().is_fixed = true;
+        raft
+    }
+
+    //@ 2a.1 adds
+    //@ 2f.1 replaces: fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
+    fn make_reconfigurable(
+        //@ 2f.1 adds
+        peers: Vec<Peer>,
+        //@ 2f.1 adds
+        me: ServerId,
+        //@ 2f.1 adds
+        initial: Configuration,
+        //@ 2f.1 adds
+        persister: Persister,
+        //@ 2f.1 adds
+        apply: Sender<ApplyMsg>,
+        //@ 2f.1 adds
+    ) -> Arc<Raft> {
         //@ 2d.1 adds
-        //@ 2f.1 removes: let persistent = persister.load();
+        let persistent = persister.load();
         //@ 2d.1 adds
-        //@ 2f.1 removes: // The service restores the snapshot itself, and expects the entry after it.
-        //@ 2f.1 removes: let restored = persistent.last_included.index;
-        //@ 2f.1 removes: let state = State {
-        //@ 2d.1 replaces:     persistent: persister.load(),
-        //@ 2f.1 removes:     persistent,
-        //@ 2f.1 removes:     role: Role::Follower,
-        //@ 2a.2 replaces:     election_due: Instant::now(),
-        //@ 2f.1 removes:     election_due: election_deadline(),
-        //@ 2a.3 adds
-        //@ 2f.1 removes:     votes: 0,
-        //@ 2d.1 replaces:     commit_index: 0,
-        //@ 2f.1 removes:     commit_index: restored,
-        //@ 2d.1 replaces:     last_applied: 0,
-        //@ 2f.1 removes:     last_applied: restored,
-        //@ 2f.1 removes:     next_index: vec![1; peers.len()],
-        //@ 2f.1 removes:     match_index: vec![0; peers.len()],
-        //@ 2d.2 adds
-        //@ 2f.1 removes:     pending_snapshot: None,
-        //@ 2d.3 adds
-        //@ 2f.1 removes:     snapshot_in_flight: vec![false; peers.len()],
+        // The service restores the snapshot itself, and expects the entry after it.
+        let restored = persistent.last_included.index;
+        let state = State {
+            //@ 2d.1 replaces: persistent: persister.load(),
+            persistent,
+            role: Role::Follower,
+            //@ 2a.2 replaces: election_due: Instant::now(),
+            election_due: election_deadline(),
+            //@ 2a.3 adds
+            votes: 0,
+            //@ 2d.1 replaces: commit_index: 0,
+            commit_index: restored,
+            //@ 2d.1 replaces: last_applied: 0,
+            last_applied: restored,
+            next_index: vec![1; peers.len()],
+            match_index: vec![0; peers.len()],
+            //@ 2d.2 adds
+            pending_snapshot: None,
+            //@ 2d.3 adds
+            snapshot_in_flight: vec![false; peers.len()],
+            //@ 2e.3 adds
+            last_read: 0,
+            //@ 2e.3 adds
+            read_confirmed: vec![0; peers.len()],
+            //@ 2e.4 adds
+            read_requested: vec![0; peers.len()],
+            //@ 2f.1 adds
+            initial,
+            //@ 2f.1 adds
+            is_fixed: false,
+            //@ 2f.5 adds
+            learner: None,
+            //@ 2f.6 adds
+            leader_heard: None,
+            //@ 2f.6 adds
+            replied: vec![None; peers.len()],
+            //@ 2f.7 adds
+            snapshot_configuration: Configuration::attached_to(&persister.snapshot_with_configuration()),
+        };
+        let state = Mutex::watched(state);
         //@ 2e.3 adds
-        //@ 2f.1 removes:     last_read: 0,
+        let committed = Condvar::new();
         //@ 2e.3 adds
-        //@ 2f.1 removes:     read_confirmed: vec![0; peers.len()],
-        //@ 2e.4 adds
-        //@ 2f.1 removes:     read_requested: vec![0; peers.len()],
-        //@ 2f.1 removes: };
-        //@ 2f.1 removes: let state = Mutex::watched(state);
-        //@ 2e.3 adds
-        //@ 2f.1 removes: let (committed, confirmed) = (Condvar::new(), Condvar::new());
+        let confirmed = Condvar::new();
         //@ 2b.2 replaces: let raft = Arc::new(Raft { me, peers, persister, apply, state });
         //@ 2e.3 replaces: let raft = Arc::new(Raft { me, peers, persister, apply, state, committed: Condvar::new() });
-        //@ 2f.1 removes: let raft = Arc::new(Raft { me, peers, persister, apply, state, committed, confirmed });
-        //@ 2f.1 removes: let timer = raft.clone();
-        //@ 2f.1 removes: thread::spawn(move || timer.election_timer());
+        let raft = Arc::new(Raft { me, peers, persister, apply, state, committed, confirmed });
+        let timer = raft.clone();
+        thread::spawn(move || timer.election_timer());
         //@ 2b.2 adds
-        //@ 2f.1 removes: let applier = raft.clone();
+        let applier = raft.clone();
         //@ 2b.2 adds
-        //@ 2f.1 removes: thread::spawn(move || applier.apply_committed());
-        //@ 2f.1 replaces: raft
-        Raft::create(peers, me, None, persister, apply)
+        thread::spawn(move || applier.apply_committed());
+        raft
     }
 
     //@ 2a.1 adds
@@ -378,27 +413,9 @@ impl RaftServer for Raft {
         if state.role != Role::Leader {
             return Err(NotLeader);
         }
-        //@ 2f.3 removes: let term = state.persistent.current_term;
-        //@ 2f.3 removes: state.persistent.log.push(Entry { term, command });
-        //@ 2f.3 removes: let index = state.last_index();
-        //@ 2c.2 adds
-        //@ 2f.3 removes: // The leader's replica counts towards a majority only once it is durable.
-        //@ 2f.3 removes: state.persist(&self.persister);
-
-        //@ 2b.5 adds
-        //@ 2f.3 removes: state.match_index[self.me] = index;
-        //@ 2b.5 adds
-        //@ 2f.3 removes: // A single server gets no replies, so it has to commit here.
-        //@ 2f.3 removes: state.advance_commit_index();
-        //@ 2b.5 adds
-        //@ 2f.3 removes: self.committed.notify_all();
-        //@ 2b.5 adds
-        //@ 2f.3 removes: // Waiting for the next heartbeat would delay every command.
-        //@ 2f.2 replaces: for server in self.others() {
-        //@ 2f.3 removes: for server in self.others(&state) {
-        //@ 2f.3 removes:     state.send_entries(self, server);
-        //@ 2f.3 removes: }
-        //@ 2f.3 replaces: Ok(EntryId { index, term })
+        //@ 2b.5 removes: let term = state.persistent.current_term;
+        //@ 2b.5 removes: state.persistent.log.push(Entry { term, command });
+        //@ 2b.5 replaces: Ok(EntryId { index: state.last_index(), term })
         Ok(self.append(&mut state, command))
     }
 
@@ -471,17 +488,6 @@ impl RaftServer for Raft {
     }
 
     //@ 2f.1 adds
-    fn make_reconfigurable(
-        peers: Vec<Peer>,
-        me: ServerId,
-        initial: Configuration,
-        persister: Persister,
-        apply: Sender<ApplyMsg>,
-    ) -> Arc<Raft> {
-        Raft::create(peers, me, Some(initial), persister, apply)
-    }
-
-    //@ 2f.1 adds
     fn configuration(&self) -> Configuration {
         self.state.lock().configuration()
     }
@@ -511,6 +517,11 @@ impl RaftServer for Raft {
         //@ 2f.5 adds
         if state.learner.is_some() {
             return Err(ChangeError::NotReady);
+        }
+        //@ 2f.5 adds
+        // If a removed server is added again, it has to show again that it is up.
+        if !new.contains(server) {
+            state.match_index[server] = 0;
         }
         // The configuration takes effect at once, so the new voters commit its entry.
         Ok(self.append(&mut state, new.to_command()))
@@ -635,67 +646,22 @@ impl RaftHandlers for Raft {
 
 #[labrpc::traced]
 impl Raft {
-    //@ 2f.1 adds
-    /// Creates the server and starts its threads. Without `initial`, all peers vote, for good.
-    fn create(
-        peers: Vec<Peer>,
-        me: ServerId,
-        initial: Option<Configuration>,
-        persister: Persister,
-        apply: Sender<ApplyMsg>,
-    ) -> Arc<Raft> {
-        let persistent = persister.load();
-        // The service restores the snapshot itself, and expects the entry after it.
-        let restored = persistent.last_included.index;
-        let state = State {
-            persistent,
-            role: Role::Follower,
-            election_due: election_deadline(),
-            votes: 0,
-            commit_index: restored,
-            last_applied: restored,
-            next_index: vec![1; peers.len()],
-            match_index: vec![0; peers.len()],
-            pending_snapshot: None,
-            snapshot_in_flight: vec![false; peers.len()],
-            last_read: 0,
-            read_confirmed: vec![0; peers.len()],
-            read_requested: vec![0; peers.len()],
-            initial: initial.unwrap_or_else(|| Configuration::new(0..peers.len())),
-            is_fixed: initial.is_none(),
-            //@ 2f.5 adds
-            learner: None,
-            //@ 2f.6 adds
-            leader_heard: None,
-            //@ 2f.6 adds
-            replied: vec![None; peers.len()],
-            //@ 2f.7 adds
-            snapshot_configuration: Configuration::attached_to(&persister.snapshot_with_configuration()),
-        };
-        let state = Mutex::watched(state);
-        let (committed, confirmed) = (Condvar::new(), Condvar::new());
-        let raft = Arc::new(Raft { me, peers, persister, apply, state, committed, confirmed });
-        let timer = raft.clone();
-        thread::spawn(move || timer.election_timer());
-        let applier = raft.clone();
-        thread::spawn(move || applier.apply_committed());
-        raft
-    }
-
-    //@ 2f.3 adds
-    /// On a leader: appends a command or a configuration to the log, and starts to replicate it.
+    //@ 2b.5 adds
+    /// On a leader: appends a new entry to the log, and starts to replicate it.
     fn append(self: &Arc<Self>, state: &mut State, command: Command) -> EntryId {
         let term = state.persistent.current_term;
         state.persistent.log.push(Entry { term, command });
         let index = state.last_index();
+        //@ 2c.2 adds
         // The leader's replica counts towards a majority only once it is durable.
         state.persist(&self.persister);
 
         state.match_index[self.me] = index;
-        // A single voter gets no replies, so it has to commit here.
+        // A single server gets no replies, so it has to commit here.
         state.advance_commit_index();
         self.committed.notify_all();
         // Waiting for the next heartbeat would delay every command.
+        //@ 2f.2 replaces: for server in self.others() {
         for server in self.others(state) {
             state.send_entries(self, server);
         }

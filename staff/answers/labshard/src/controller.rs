@@ -96,7 +96,7 @@ impl ShardController for Controller {
         //@ 4b.4 replaces: let next = Self::divide(None, among);
         //@ 4c.2 removes: let next = Self::divide(last, among);
         //@ 4b.4 adds
-        //@ 4c.2 removes: // No shard moves exactly if the groups are the same.
+        //@ 4c.2 removes: // If the groups are the same, no shard moves, and there is nothing to do.
         //@ 4c.2 removes: if let Some(last) = last.filter(|last| last.owners == next.owners) {
         //@ 4c.2 removes:     return last;
         //@ 4c.2 removes: }
@@ -111,7 +111,7 @@ impl ShardController for Controller {
             // Build on the configuration that is now done. A newer one may not be.
             let last = list.newest();
             let next = Self::divide(last, among);
-            // No shard moves exactly if the groups are the same.
+            // If the groups are the same, no shard moves, and there is nothing to do.
             if let Some(last) = last.filter(|last| last.owners == next.owners) {
                 return last;
             }

@@ -289,8 +289,14 @@ impl Client {
 //@ 4d.4 adds
 /// Puts the participants' values into the order of the transaction's gets.
 #[labrpc::traced]
-fn in_order(operations: &[Operation], values: Values) -> Vec<String> {
-    let mut values = BTreeMap::from_iter(values.into_iter().map(|(shard, read)| (shard, read.into_iter())));
-    let gets = operations.iter().filter(|operation| matches!(operation, Operation::Get(_)));
-    gets.filter_map(|get| values.get_mut(&shard_of(get.key()))?.next()).collect()
+fn in_order(operations: &[Operation], mut values: Values) -> Vec<String> {
+    let mut ordered = Vec::new();
+    for operation in operations {
+        if let Operation::Get(key) = operation {
+            // A shard returns its values in the order of its own gets.
+            let read = values.get_mut(&shard_of(key)).expect("every participant has voted Yes");
+            ordered.push(read.remove(0));
+        }
+    }
+    ordered
 }

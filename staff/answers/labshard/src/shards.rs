@@ -204,7 +204,9 @@ impl Group {
         }
         // A duplicate gets the data again, because the first reply may have been lost.
         let is_frozen = shard.status == Status::Frozen && shard.number == args.number;
-        //@ 4b.2 replaces: is_frozen.then(Content::default)
+        //@ 4b.2 removes: is_frozen.then(Content::default)
+        //@ 4b.2 adds
+        // The sessions travel with the values, or the new group would execute a retry again.
         is_frozen.then(|| Content(encode(&shard.store).into()))
     }
 

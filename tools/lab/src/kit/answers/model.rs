@@ -278,6 +278,10 @@ fn read_line(text: &str, line: &mut Line) -> Result<bool, String> {
 /// The number of lines in the statement, field or item with which `lines` begin, including the comments above it.
 fn statement_length(lines: &[Line]) -> usize {
     let Some(first) = lines.iter().position(|line| !is_preamble(line.text())) else { return lines.len() };
+    // Such a line ends a struct or a signature that has outgrown one line.
+    if is_closing(lines[first].text()) {
+        return first + 1;
+    }
     let depth = indentation(lines[first].text());
     let rest = lines.iter().map(Line::text).enumerate().skip(first + 1).filter(|(_, text)| !text.is_empty());
     // A `where` clause and the brace after it are as deep as their function.
