@@ -45,5 +45,6 @@ pub use self::error::Error;
 /// For the kit's own crates. Any release may change these items.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::kit::tasks::{due_task, owning_task, task_order};
     pub use crate::terminal::question::{ask_to_continue, can_ask};
 }

@@ -10,19 +10,15 @@ use labgrading::{Catalog, CatalogError, Lab, Owner};
 ///
 /// Returns the first error in the catalogue. Call this first: the functions below panic if the catalogue is invalid.
 pub fn catalog() -> Result<&'static Catalog, CatalogError> {
-    static CATALOG: LazyLock<Result<Catalog, CatalogError>> = LazyLock::new(load);
+    static CATALOG: LazyLock<Result<Catalog, CatalogError>> = LazyLock::new(|| Catalog::read(CATALOG_TEXT));
     CATALOG.as_ref().map_err(CatalogError::clone)
 }
 
 #[cfg(not(test))]
-fn load() -> Result<Catalog, CatalogError> {
-    Catalog::load()
-}
+pub(crate) const CATALOG_TEXT: &str = labgrading::internal::CATALOG_TEXT;
 
 #[cfg(test)]
-fn load() -> Result<Catalog, CatalogError> {
-    Catalog::read(include_str!("../tests/sample-catalog.toml"))
-}
+pub(crate) const CATALOG_TEXT: &str = include_str!("../tests/sample-catalog.toml");
 
 /// The catalogue of the unit tests, which must not depend on the course's.
 #[cfg(test)]

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::file::CatalogError;
+pub use self::file::{CatalogError, owning_tasks};
 pub use self::lab::Lab;
 use self::lab::lab_of;
 pub use self::policy::{Credit, Faults, Policy, Precautions};
@@ -116,7 +116,7 @@ impl Test {
 }
 
 /// The catalogue that this crate was built with.
-const TEXT: &str = include_str!(concat!(env!("OUT_DIR"), "/catalog.toml"));
+pub const TEXT: &str = include_str!(concat!(env!("OUT_DIR"), "/catalog.toml"));
 
 impl Faults {
     /// The setting of each test that has one in the kit's catalogue, by ID. Empty if [`Catalog::load`] fails.

@@ -1,5 +1,6 @@
 //! Finds the first task that a submission has not finished.
 
+use lab::internal::{owning_task, task_order};
 use lab::run::grade::Grades;
 use labgrading::{Class, Unwritten};
 use serde::{Deserialize, Serialize};
@@ -28,8 +29,9 @@ impl Unfinished {
         let mut stages = grades.0.chunk_by(|one, next| one.test.stage() == next.test.stage());
         let next = stages.find_map(|grades| {
             let judged = grades.iter().filter(|grade| grade.is_judged());
-            let failed = judged.filter_map(|grade| Some((grade.test.task?, &grade.test, grade.failure()?)));
-            let (number, test, failure) = failed.min_by_key(|(number, ..)| *number)?;
+            let failed =
+                judged.filter_map(|grade| Some((owning_task(&grade.test)?, &grade.test, grade.failure()?)));
+            let (number, test, failure) = failed.min_by_key(|(_, test, _)| task_order(test))?;
             let todos = Vec::from_iter(Unwritten::parse(&failure.summary).map(|todo| todo.place.into()));
             Some(Task {
                 stage: test.stage().into(),

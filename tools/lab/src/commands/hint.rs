@@ -6,6 +6,7 @@ use labgrading::{Catalog, Evidence, HintLevels, Hints, Test};
 
 use crate::error::Error;
 use crate::kit::prerequisites::includes;
+use crate::kit::tasks::owning_task;
 use crate::kit::{Code, Kit, answers, chapters, hints};
 use crate::run::compile_error;
 use crate::run::next_step::{
@@ -108,7 +109,11 @@ pub(super) fn next(
         shown.insert(key, count);
         write_note(kit, SHOWN, &shown)?;
         if *is_task {
-            return Ok(if is_exhausted { text + &offer_answer(kit, test.stage(), test.task) } else { text });
+            return Ok(if is_exhausted {
+                text + &offer_answer(kit, test.stage(), owning_task(test))
+            } else {
+                text
+            });
         }
     }
     let mut rest = match (topic, failure) {
@@ -120,7 +125,7 @@ pub(super) fn next(
         (None, None) => format!("{id} needs the whole stage, and has no hints of its own.\n"),
     };
     // After a regression, `t` is for the task being written.
-    if let (Some(task), Some(Topic { subject, .. })) = (test.task, of_task(hints()?, test))
+    if let (Some(task), Some(Topic { subject, .. })) = (owning_task(test), of_task(hints()?, test))
         && (matches!(interface, Interface::Command) || !last.has_ever_passed(id))
     {
         rest += &match interface {
@@ -155,7 +160,7 @@ fn offer_answer(kit: &Kit, stage: &str, task: Option<u32>) -> String {
 fn find<'a>(catalog: &'a Catalog, last: &SavedGrades, name: &str) -> Option<Request<'a>> {
     let of_stage = || catalog.tests.iter().filter(|test| test.stage() == name);
     let is_of_task =
-        |test: &&Test| test.task.is_some_and(|task| name == format!("{}::task_{task}", test.stage()));
+        |test: &&Test| owning_task(test).is_some_and(|task| name == format!("{}::task_{task}", test.stage()));
     (catalog.test(name).map(Request::Test))
         .or_else(|| catalog.tests.iter().find(is_of_task).map(Request::Task))
         .or_else(|| choose(catalog, last, of_stage()).map(Request::Obstacle))
@@ -269,7 +274,7 @@ fn violates(last: &SavedGrades, test: &Test, rule: &str) -> bool {
 }
 
 fn of_task(hints: &Hints, test: &Test) -> Option<Topic> {
-    let task = test.task?;
+    let task = owning_task(test)?;
     let levels = hints.of_task(test.stage(), task)?.clone();
     Some(Topic { subject: format!("task {task} of {}", test.stage().to_uppercase()), levels, is_task: true })
 }

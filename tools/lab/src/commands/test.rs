@@ -146,7 +146,7 @@ pub(super) fn grade_and_save(
     let mut grades =
         runner::all_with_early_failures(tests, &first_pass, seeds, max_parallel, tell, on_early_failure)?;
     let mut latest = if code.is_students() { saved_grades::read(kit)? } else { SavedGrades::default() };
-    latest.add(&binaries, &grades);
+    latest.add(catalog, &binaries, &grades);
     let chosen = choose(catalog, &latest, tests.iter().copied());
     if let Format::Text(reports) = format {
         complete_reports(&mut grades, &binaries, chosen, reports, max_parallel)?;

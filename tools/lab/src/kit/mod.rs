@@ -14,6 +14,7 @@ pub mod pristine;
 pub mod sources;
 mod succession;
 #[doc(hidden)]
+pub(crate) mod tasks;
 pub mod todos;
 pub mod ungraded;
 

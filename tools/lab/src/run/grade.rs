@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 use crate::kit::Kit;
+use crate::kit::tasks::due_task;
 use crate::run::process::TestRun;
 use crate::run::traces::{self, PackedTrace};
 
@@ -241,5 +242,5 @@ pub(crate) fn is_more_specific(grade: &Grade, other: &Grade) -> bool {
 /// Rule violations come before timeouts.
 pub(crate) fn rank<'a>(test: &'a Test, failure: &FailureReport) -> (bool, &'a str, u32, Evidence) {
     let names_line = failure.evidence == Evidence::Line;
-    (!names_line, test.stage(), test.task.unwrap_or(u32::MAX), failure.evidence)
+    (!names_line, test.stage(), due_task(test).unwrap_or(u32::MAX), failure.evidence)
 }

@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
+use crate::kit::tasks::{can_pass_early, due_task};
 use crate::kit::todos::{self, Todo};
 use crate::kit::{Code, Kit};
 use crate::os::disk;
@@ -74,6 +75,9 @@ pub(crate) struct SavedGrade {
     /// True if the test fails, but has passed on earlier code. Missing in files written by older kits.
     #[serde(default)]
     pub(crate) is_regression: bool,
+    /// True if the test passed before its task was started. Missing in files written by older kits.
+    #[serde(default)]
+    pub(crate) is_early: bool,
 }
 
 impl SavedGrade {
@@ -104,6 +108,7 @@ impl SavedGrade {
             is_skipped: grade.run.is_skipped,
             notes: report.filter(|_| is_unwritten).map(after_summary).unwrap_or_default(),
             is_regression: false,
+            is_early: false,
         }
     }
 }
@@ -136,18 +141,31 @@ fn all_sources(kit: &Kit) -> Result<String, Error> {
 
 impl SavedGrades {
     /// Replaces the grades of these tests. Labs that were not built keep their old grades.
-    pub(crate) fn add(&mut self, binaries: &Binaries, grades: &Grades) {
+    pub(crate) fn add(&mut self, catalog: &Catalog, binaries: &Binaries, grades: &Grades) {
         for grade in grades.0.iter().filter(|grade| is_built(binaries, grade)) {
-            self.insert(&grade.test, SavedGrade::of(grade, binaries.source(&grade.test)));
+            self.insert(catalog, &grade.test, SavedGrade::of(grade, binaries.source(&grade.test)));
         }
     }
 
     /// Replaces a test's grade, and records whether the new one is a regression.
-    pub(crate) fn insert(&mut self, test: &Test, grade: SavedGrade) {
+    pub(crate) fn insert(&mut self, catalog: &Catalog, test: &Test, grade: SavedGrade) {
         // A student who restores the stage's skeleton starts over.
         let is_reset = grade.unwritten().is_some_and(|todo| todo.is_of(test.stage()));
-        let is_regression = grade.is_open() && self.has_ever_passed(&test.id) && !is_reset;
-        self.tests.insert(test.id.clone(), SavedGrade { is_regression, ..grade });
+        let was_early = self.tests.get(&test.id).is_some_and(|last| last.is_early);
+        let is_regression = grade.is_open() && self.has_ever_passed(&test.id) && !is_reset && !was_early;
+        let is_early = !grade.is_open() && can_pass_early(test) && !self.is_task_started(catalog, test);
+        self.tests.insert(test.id.clone(), SavedGrade { is_regression, is_early, ..grade });
+    }
+
+    /// True if the task for which `test` is due has been started: a checkpoint that needs it has passed, now or earlier.
+    pub(crate) fn is_task_started(&self, catalog: &Catalog, test: &Test) -> bool {
+        let task = due_task(test);
+        catalog.tests_of(test.stage()).any(|other| {
+            other.is_checkpoint
+                && other.task == task
+                && !can_pass_early(other)
+                && self.has_ever_passed(&other.id)
+        })
     }
 
     /// True if the test has passed on some version of the code, or does not apply to the servers.
@@ -257,7 +275,7 @@ pub(crate) fn update(
     let built = Grades(grades.0.iter().filter(|grade| is_built(binaries, grade)).cloned().collect());
     let changes = Changes::since(&before, &built, &todos::remaining(kit)?);
     let mut status = before.clone();
-    status.add(binaries, grades);
+    status.add(catalog, binaries, grades);
     if let Some(stage) = status.newly_complete(catalog, &before) {
         status.completion = Some(Completion { stage: stage.id.clone(), source: all_sources(kit)? });
     }

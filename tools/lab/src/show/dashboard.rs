@@ -7,6 +7,7 @@ use labgrading::{Catalog, Class, Stage, Test};
 
 use super::grades::some;
 use super::watch::{WatchBody, WatchScreen};
+use crate::kit::tasks::owning_task;
 use crate::run::next_step::task_in_progress;
 use crate::run::saved_grades::SavedGrades;
 use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, clipped, fitted, painted, wrapped};
@@ -73,21 +74,23 @@ impl Dashboard<'_> {
         let all =
             Vec::from_iter(self.catalog.tests_of(&stage.id).filter(|test| self.saved.is_judged(&test.id)));
         let passed = Vec::from_iter(all.iter().copied().filter(|test| grades.has_passed(&test.id)));
-        let current = task_in_progress(self.catalog, self.saved, &stage.id).and_then(|test| test.task);
+        let current = task_in_progress(self.catalog, self.saved, &stage.id).and_then(owning_task);
         let mark = |task| {
-            let ids = || all.iter().filter(|test| test.task == Some(task)).map(|test| &test.id);
+            let tests = || all.iter().filter(|test| owning_task(test) == Some(task));
+            let is_done = |test: &&Test| test.task > Some(task) || self.saved.has_ever_passed(&test.id);
             if current == Some(task) {
                 '>'
-            } else if ids().any(|id| grades.tests.get(id).is_some_and(|grade| grade.is_regression)) {
+            } else if tests().any(|test| grades.tests.get(&test.id).is_some_and(|grade| grade.is_regression))
+            {
                 '!'
-            } else if ids().all(|id| self.saved.has_ever_passed(id)) {
+            } else if tests().all(is_done) {
                 '#'
             } else {
                 '.'
             }
         };
         let bar = String::from_iter(
-            BTreeSet::from_iter(all.iter().filter_map(|test| test.task)).into_iter().map(mark),
+            BTreeSet::from_iter(all.iter().filter_map(|test| owning_task(test))).into_iter().map(mark),
         );
         let task = current.map_or("tasks".into(), |task| format!("task {task} of {}", bar.len()));
         let [scored, possible] =
@@ -129,7 +132,7 @@ pub(crate) fn list_row(test: &Test, saved: &SavedGrades, has_cursor: bool) -> St
         Some(Some(Class::NotJudged)) => "-",
         Some(_) => "FAIL",
     };
-    let task = test.task.map(|task| format!("task {task}: ")).unwrap_or_default();
+    let task = owning_task(test).map(|task| format!("task {task}: ")).unwrap_or_default();
     format!(
         "{} {result:<4}  {:<26} {task}{}\n",
         if has_cursor { '>' } else { ' ' },

@@ -5,6 +5,7 @@ use labtrace::report::Report;
 
 use super::changes;
 use super::warnings::and_more;
+use crate::kit::tasks::owning_task;
 use crate::run::next_step::offer_stages;
 use crate::run::saved_grades::{Changes, SavedGrades};
 use crate::terminal::{BAD, DULL, GOOD, STRONG, clipped, fitted, painted, rendered};
@@ -82,7 +83,7 @@ impl WatchScreen<'_> {
     /// Such as `Regression in task 4 of 2B: append_table and 2 more`.
     pub(super) fn regression(&self) -> Option<String> {
         let test = self.regressions.first()?;
-        let task = test.task.map(|task| format!("task {task} of ")).unwrap_or_default();
+        let task = owning_task(test).map(|task| format!("task {task} of ")).unwrap_or_default();
         let (stage, more) = (test.stage().to_uppercase(), and_more(self.regressions.len()));
         Some(format!("Regression in {task}{stage}: {}{more}", test.function()))
     }

@@ -139,6 +139,7 @@ struct TestEntry {
     step_limit: Option<u64>,
     precautions: Option<Precautions>,
     task: Option<u32>,
+    belongs_to: Option<u32>,
     faults: Option<Faults>,
 }
 
@@ -165,6 +166,7 @@ pub(super) fn parse(text: &str) -> Result<Catalog, CatalogError> {
         }
     }
     for stage in file.stage {
+        stage.check_owning_tasks(text)?;
         let place = stage.id.span();
         let mistake = |mistake| CatalogError::at(text, place, mistake);
         let stage = stage.of(&catalog.labs).map_err(mistake.clone())?;
@@ -192,6 +194,23 @@ pub(super) fn faults(text: &str) -> Result<BTreeMap<String, Faults>, CatalogErro
         }
     }
     Ok(settings)
+}
+
+/// The `belongs_to` of the tests that state it, by ID.
+///
+/// # Errors
+///
+/// If the text does not have the format of a catalogue.
+pub fn owning_tasks(text: &str) -> Result<BTreeMap<String, u32>, CatalogError> {
+    let mut tasks = BTreeMap::new();
+    for stage in &File::read(text)?.stage {
+        for entry in stage.checkpoints.iter().chain(&stage.tests) {
+            if let Some(task) = entry.belongs_to {
+                tasks.insert(format!("{}::{}", stage.id.get_ref(), entry.name.get_ref()), task);
+            }
+        }
+    }
+    Ok(tasks)
 }
 
 /// The setting of each test, by ID.
@@ -228,6 +247,27 @@ fn labs(text: &str, entries: Vec<LabEntry>) -> Result<Vec<Lab>, CatalogError> {
 }
 
 impl StageEntry {
+    /// A test with `belongs_to` involves two tasks. Each needs another checkpoint, whose pass shows that it is started.
+    fn check_owning_tasks(&self, text: &str) -> Result<(), CatalogError> {
+        for entry in self.checkpoints.iter().chain(&self.tests) {
+            let Some(owner) = entry.belongs_to else { continue };
+            let error = |message| Err(CatalogError::at(text, entry.name.span(), message));
+            let Some(first) = entry.task else {
+                return error("a test with `belongs_to` also needs `task`".into());
+            };
+            for task in [owner, first] {
+                let is_own =
+                    |other: &TestEntry| other.task == Some(task) && other.belongs_to.unwrap_or(task) == task;
+                if !self.checkpoints.iter().any(is_own) {
+                    return error(format!(
+                        "the stage needs a checkpoint with `task = {task}` and no `belongs_to`"
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Validates the entry and converts it to a stage. A stage's id begins with its lab's id.
     fn of(self, labs: &[Lab]) -> Result<Stage, String> {
         let StageEntry { id, title, chapter, file, binary, package, optional, scope, requires, .. } = self;
@@ -307,6 +347,22 @@ checkpoints = [{ name = "vote_table", title = "one vote a term", task = 1 }]
 tests = [
     { name = "re_election", title = "a new leader" },
 "#;
+
+    #[test]
+    fn a_checkpoint_may_belong_to_another_task_of_its_stage() {
+        let with = |fields: &str| {
+            let more = format!(
+                r#"task = 1 }}, {{ name = "b", title = "", task = 2 }}, {{ name = "c", title = "", {fields} }}"#
+            );
+            STAGE.replace("task = 1 }", &more) + "]"
+        };
+        let text = with("task = 1, belongs_to = 2");
+        assert_eq!(parse(&text).unwrap().test("2a::c").unwrap().task, Some(1));
+        assert_eq!(super::owning_tasks(&text).unwrap(), [("2a::c".into(), 2)].into());
+        for fields in ["task = 1, belongs_to = 3", "task = 3, belongs_to = 1"] {
+            assert!(parse(&with(fields)).unwrap_err().message.contains("a checkpoint with `task = 3`"));
+        }
+    }
 
     #[test]
     fn a_test_has_the_defaults_of_its_kind_and_what_it_says_itself() {

@@ -3,6 +3,7 @@
 use std::fs;
 
 use lab::Error;
+use lab::internal::due_task;
 use lab::kit::Kit;
 use lab::kit::answers::Model;
 use labgrading::{Catalog, Test};
@@ -88,7 +89,7 @@ impl<'a> Sources<'a> {
             "green" => {
                 let (stage, task) = rest.split_once(' ').ok_or_else(unknown)?;
                 let task = task.parse().map_err(|_| unknown())?;
-                let green = self.rules(stage).into_iter().filter(|test| test.task == Some(task));
+                let green = self.rules(stage).into_iter().filter(|test| due_task(test) == Some(task));
                 Ok(green.map(|test| format!("`{}`", test.id)).collect::<Vec<_>>().join(", "))
             }
             "moment" => {

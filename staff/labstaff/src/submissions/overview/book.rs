@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
+use lab::internal::owning_task;
 use labgrading::{Catalog, Hints, Test};
 
 use crate::folder::{entries, file_name};
@@ -33,7 +34,7 @@ impl<'a> Book<'a> {
     pub(super) fn of_test(&self, test: &Test) -> Option<Section> {
         let stage = self.catalog.stage(test.stage())?;
         let (id, page) = (stage.id.to_uppercase(), file_name(Path::new(&stage.chapter)));
-        let Some(task) = test.task else {
+        let Some(task) = owning_task(test) else {
             return Some(Section { title: format!("{id}: {}", stage.title), page });
         };
         let (text, heading) = (self.pages.get(&page).map_or("", String::as_str), format!("## Task {task}:"));

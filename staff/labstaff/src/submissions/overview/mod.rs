@@ -7,6 +7,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lab::internal::{owning_task, task_order};
 use labgrading::Class;
 
 pub(crate) use self::book::Book;
@@ -125,7 +126,11 @@ impl<'a> Overview<'a> {
             loss.tests.retain(|(score, _)| is_verdict && !self.suspect.contains(&*score.id));
         }
         let failures = losses.iter().flat_map(|loss| &loss.tests).map(|(score, _)| *score);
-        let Some(first) = failures.min_by_key(|score| self.position(score)) else { return };
+        let order = |score: &&Score| {
+            let test = self.book.catalog.test(&score.id);
+            (self.position(score).0, test.map_or((u32::MAX, false), task_order))
+        };
+        let Some(first) = failures.min_by_key(order) else { return };
         let position = self.position(first);
         self.first_failures
             .entry(position)
@@ -153,6 +158,6 @@ impl<'a> Overview<'a> {
     fn position(&self, score: &Score) -> (usize, u32) {
         let catalog = self.book.catalog;
         let stage = catalog.stages.iter().position(|stage| stage.id == score.stage());
-        (stage.unwrap_or(usize::MAX), catalog.test(&score.id).and_then(|test| test.task).unwrap_or(u32::MAX))
+        (stage.unwrap_or(usize::MAX), catalog.test(&score.id).and_then(owning_task).unwrap_or(u32::MAX))
     }
 }

@@ -14,6 +14,7 @@ use self::scope::Scope;
 use crate::error::Error;
 use crate::kit::answers::{ARCHIVE, Answer, Answers, Task};
 use crate::kit::identity::{Course, IDENTITY, Identity};
+use crate::kit::tasks::{due_task, owning_task};
 use crate::kit::{Code, Kit};
 use crate::lint::items;
 use crate::run::next_step::{Work, responsible_task, task_in_progress};
@@ -63,7 +64,8 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> 
     let is_written = |task: &Task| {
         let is_graded = saved.of_stage(&task.stage).next().is_some();
         is_graded
-            && task_in_progress(catalog, &saved, &task.stage).is_none_or(|next| next.task > Some(task.number))
+            && task_in_progress(catalog, &saved, &task.stage)
+                .is_none_or(|next| due_task(next) > Some(task.number))
     };
     let (stage, number) = match &arguments.stage {
         Some(name) => match named_task(catalog, &name.to_lowercase())? {
@@ -147,8 +149,8 @@ fn current_task(catalog: &Catalog, kit: &Kit, last: &SavedGrades, answers: &Answ
     tasks_of(answers, stage)?;
     let task = task_of(test)?;
     // A panic may come from any task, but the one being written is what the student has asked for.
-    let is_being_written =
-        task_in_progress(catalog, last, stage).is_some_and(|written| written.task == test.task);
+    let is_being_written = task_in_progress(catalog, last, stage)
+        .is_some_and(|written| owning_task(written) == owning_task(test));
     (is_being_written || responsible_task(catalog, last, test).is_some()).then_some(task).ok_or_else(|| {
         Error::Usage(format!(
             "{} fails, but the cause may be in the code of any task\n\
@@ -161,7 +163,7 @@ fn current_task(catalog: &Catalog, kit: &Kit, last: &SavedGrades, answers: &Answ
 
 fn task_of(test: &Test) -> Result<Task, Error> {
     let stage = test.stage();
-    let number = test.task.ok_or_else(|| {
+    let number = owning_task(test).ok_or_else(|| {
         Error::Usage(format!(
             "{} belongs to no single task\n\
              To compare the whole stage with the model solution: cargo lab answer {stage}",

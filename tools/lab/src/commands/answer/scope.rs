@@ -7,6 +7,7 @@ use labgrading::{Catalog, Lab, Stage, Test};
 use crate::error::Error;
 use crate::kit::answers::{Answers, Task};
 use crate::kit::prerequisites::builds_on;
+use crate::kit::tasks::due_task;
 
 /// The tasks that the model solution has in any lab that is replaced.
 pub(super) struct Scope<'a> {
@@ -57,7 +58,8 @@ impl<'a> Scope<'a> {
     pub(super) fn undoes(&self, test: &Test, labs: &[&Lab]) -> bool {
         let is_missing =
             |stage: &Stage| labs.iter().any(|lab| lab.id == stage.lab()) && !self.has_stage(&stage.id);
-        let has_task = test.task.is_some_and(|number| self.has(&Task { stage: test.stage().into(), number }));
+        let has_task =
+            due_task(test).is_some_and(|number| self.has(&Task { stage: test.stage().into(), number }));
         let mut missing = self.catalog.stages.iter().filter(|stage| is_missing(stage));
         missing.any(|stage| builds_on(test.stage(), &stage.id) || (stage.id == test.stage() && !has_task))
     }

@@ -12,6 +12,7 @@ use crate::commands::hint::{self, Interface, Request};
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::kit::chapters::{self, Passage, Purpose};
+use crate::kit::tasks::owning_task;
 use crate::run::compile_error;
 use crate::run::next_step::{failure, set_focus, teaches};
 use crate::run::scenario::SEARCH_STAGES;
@@ -245,9 +246,9 @@ impl<'a> Session<'a> {
     /// A checkpoint of the task that the student is writing, if `test` is not of that task and was not asked for.
     fn task_beside(&self, test: &Test) -> Option<&'a Test> {
         let is_incidental = self.guide.follows_course() || self.guide.saved().has_ever_passed(&test.id);
-        self.screen
-            .task
-            .filter(|task| is_incidental && (task.stage(), task.task) != (test.stage(), test.task))
+        self.screen.task.filter(|task| {
+            is_incidental && (task.stage(), owning_task(task)) != (test.stage(), owning_task(test))
+        })
     }
 
     /// The book's sections for `test` and for the task being written. The one more likely to hold the cause comes

@@ -9,6 +9,7 @@
 use labgrading::{Catalog, Class, Evidence, Test};
 
 use crate::kit::hints;
+use crate::kit::tasks::{can_pass_early, due_task, owning_task, task_order};
 use crate::run::saved_grades::{SavedGrade, SavedGrades};
 
 /// How much a test's result says about what to do next, from most to least.
@@ -42,10 +43,10 @@ pub(crate) fn choose<'a>(
     let started = last_started_task(catalog, saved, stage);
     open.filter(|test| test.stage() == stage).min_by_key(|test| {
         let grade = result(saved, test);
-        let is_written = task_of(test) <= started || is_task_started(catalog, saved, test);
+        let is_written = task_of(test) <= started || saved.is_task_started(catalog, test);
         let relevance = grade.map_or(Relevance::NotRun, |grade| relevance(test, grade, is_written));
         let evidence = grade.filter(|_| relevance != Relevance::Unwritten).and_then(|grade| grade.evidence);
-        (relevance, evidence, task_of(test), failure(saved, test).is_none())
+        (relevance, evidence, task_order(test), failure(saved, test).is_none())
     })
 }
 
@@ -56,14 +57,7 @@ pub(crate) fn task_in_progress<'a>(
     stage: &str,
 ) -> Option<&'a Test> {
     let checkpoints = catalog.tests.iter().filter(|test| test.stage() == stage && test.is_checkpoint);
-    checkpoints.filter(|test| !saved.has_ever_passed(&test.id)).min_by_key(|test| test.task)
-}
-
-/// True if `test` belongs to a task of which some checkpoint has passed, now or earlier.
-pub(crate) fn is_task_started(catalog: &Catalog, saved: &SavedGrades, test: &Test) -> bool {
-    let mut of_task =
-        catalog.tests_of(test.stage()).filter(|other| other.is_checkpoint && other.task == test.task);
-    of_task.any(|other| saved.has_ever_passed(&other.id))
+    checkpoints.filter(|test| !saved.has_ever_passed(&test.id)).min_by_key(|test| task_order(test))
 }
 
 /// True if the hints of `test` are about the rule that it violated when it got this grade.
@@ -79,15 +73,15 @@ pub(crate) fn teaches(test: &Test, grade: &SavedGrade) -> bool {
 /// The task whose code keeps `test` from passing. `None` if the cause may be in any task, as that of a panic may.
 pub(crate) fn responsible_task(catalog: &Catalog, saved: &SavedGrades, test: &Test) -> Option<u32> {
     let is_own = |grade| teaches(test, grade) || starts_task(catalog, saved, test, grade);
-    test.task.filter(|_| failure(saved, test).is_none_or(is_own))
+    if failure(saved, test).is_none_or(is_own) { owning_task(test) } else { None }
 }
 
 /// True if a failure shows only that the task of `test` has not been started. A task without a `todo!` of its own starts
 /// with a timeout on whatever its checkpoints need first.
 pub(crate) fn starts_task(catalog: &Catalog, saved: &SavedGrades, test: &Test, grade: &SavedGrade) -> bool {
-    let is_started = catalog
-        .tests_of(test.stage())
-        .any(|other| other.task >= test.task && saved.has_ever_passed(&other.id));
+    let is_started = catalog.tests_of(test.stage()).any(|other| {
+        other.task >= due_task(test) && !can_pass_early(other) && saved.has_ever_passed(&other.id)
+    });
     grade.evidence == Some(Evidence::Silence) && !is_general(grade) && !is_started
 }
 
@@ -125,7 +119,7 @@ fn relevance(test: &Test, grade: &SavedGrade, is_written: bool) -> Relevance {
 /// A task's checkpoints cannot pass before it is started. A `todo!` in one task makes all later ones wait.
 fn last_started_task(catalog: &Catalog, saved: &SavedGrades, stage: &str) -> u32 {
     let tasks = |is_meant: fn(Option<Class>) -> bool| {
-        let tests = catalog.tests_of(stage).filter(|test| test.is_checkpoint);
+        let tests = catalog.tests_of(stage).filter(|test| test.is_checkpoint && !can_pass_early(test));
         tests.filter(move |test| result(saved, test).is_some_and(|grade| is_meant(grade.class))).map(task_of)
     };
     let passed = tasks(|class| class.is_none()).max();
@@ -145,7 +139,7 @@ fn result<'a>(saved: &'a SavedGrades, test: &Test) -> Option<&'a SavedGrade> {
 
 /// A test without a task comes after all tasks.
 fn task_of(test: &Test) -> u32 {
-    test.task.unwrap_or(u32::MAX)
+    due_task(test).unwrap_or(u32::MAX)
 }
 
 #[cfg(test)]

@@ -11,8 +11,7 @@ mod wording;
 use labgrading::{Catalog, Stage, Test};
 
 pub(crate) use self::choice::{
-    choose, failure, is_failure, is_general, is_task_started, responsible_task, starts_task,
-    task_in_progress, teaches,
+    choose, failure, is_failure, is_general, responsible_task, starts_task, task_in_progress, teaches,
 };
 pub(crate) use self::milestones::offer_stages;
 pub(crate) use self::version::Version;

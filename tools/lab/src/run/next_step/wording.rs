@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use labgrading::{Class, Test};
 
 use super::{Work, teaches};
+use crate::kit::tasks::owning_task;
 use crate::kit::todos::Todo;
 use crate::run::saved_grades::SavedGrade;
 
@@ -22,7 +23,7 @@ impl Work<'_> {
         };
         let test = shown.filter(|test| test.stage() == stage.id).unwrap_or(chosen);
         let mut put = |line: &str| writeln!(text, "{line}").expect("writing to a String cannot fail");
-        let task = test.task.map(|task| format!("task {task} of ")).unwrap_or_default();
+        let task = owning_task(test).map(|task| format!("task {task} of ")).unwrap_or_default();
         put(&format!("Next: {}, {task}{}", test.id, stage.chapter));
         let remembered = self.last.tests.get(&test.id);
         match (remembered, self.todo_of(test, remembered)) {
@@ -76,7 +77,7 @@ impl Work<'_> {
         let notes = self.notes(test).join("\n");
         let gap = if notes.is_empty() { "" } else { "\n\n" };
         let chapter = self.catalog.stage(test.stage()).map_or("", |stage| &stage.chapter);
-        let task = test.task.map(|task| format!("task {task} of ")).unwrap_or_default();
+        let task = owning_task(test).map(|task| format!("task {task} of ")).unwrap_or_default();
         format!("Next: {}, {task}{chapter}\n      {}\n\n{state}{gap}{notes}", test.id, test.title)
     }
 

@@ -15,7 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use labgrading::{Catalog, Evidence, Stage, Test};
 use labtrace::report::Report;
 
-use crate::run::next_step::{Version, Work, choose, is_task_started, task_in_progress, teaches};
+use crate::kit::tasks::task_order;
+use crate::run::next_step::{Version, Work, choose, task_in_progress, teaches};
 use crate::run::saved_grades::{Changes, SavedGrade, SavedGrades};
 
 /// What a round of grading has found out about its version of the code.
@@ -159,7 +160,7 @@ impl<'a> Guide<'a> {
         // The build may have picked up a save that has not been announced yet.
         if let Some(test) = self.catalog.test(&id).filter(|test| self.version.produced(test.lab(), &grade)) {
             self.news.changes.add(&self.saved, &id, &grade, &self.version.todos);
-            self.saved.insert(test, grade);
+            self.saved.insert(self.catalog, test, grade);
             self.reports.insert(id, report);
         }
     }
@@ -235,7 +236,7 @@ impl<'a> Guide<'a> {
         }
         let own = self.best_in(&self.stage.id);
         let is_bug = |test: &&Test| {
-            self.has_report(test) && (!test.is_checkpoint || is_task_started(self.catalog, &self.saved, test))
+            self.has_report(test) && (!test.is_checkpoint || self.saved.is_task_started(self.catalog, test))
         };
         let others = || {
             let others = self.catalog.stages.iter().filter(|stage| stage.id != self.stage.id);
@@ -294,7 +295,7 @@ impl<'a> Guide<'a> {
     /// The test that the screen is about, unless nothing is open.
     fn focus(&self) -> Option<&'a Test> {
         let open = self.scope(&self.stage.id).filter(|test| self.saved.is_open(&test.id));
-        let first = || open.min_by_key(|test| (!test.is_checkpoint, test.task));
+        let first = || open.min_by_key(|test| (!test.is_checkpoint, task_order(test)));
         self.chosen.or(self.shown.as_ref().map(|shown| shown.test)).or_else(first)
     }
 

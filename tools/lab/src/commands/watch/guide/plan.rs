@@ -7,7 +7,7 @@
 use labgrading::{Class, Stage, Test};
 
 use super::Guide;
-use crate::run::next_step::is_task_started;
+use crate::kit::tasks::due_task;
 
 impl<'a> Guide<'a> {
     /// The tests to run next, which are all of one stage. Empty if this version needs no more runs.
@@ -55,12 +55,8 @@ impl<'a> Guide<'a> {
     pub(super) fn unwritten_task(&self, stage: &str) -> Option<u32> {
         let is_unwritten = |test: &&Test| {
             self.result(test).is_some_and(|grade| grade.class == Some(Class::NotStarted))
-                || !is_task_started(self.catalog, &self.saved, test)
+                || !self.saved.is_task_started(self.catalog, test)
         };
-        self.scope(stage)
-            .filter(|test| test.is_checkpoint)
-            .filter(is_unwritten)
-            .filter_map(|test| test.task)
-            .max()
+        self.scope(stage).filter(|test| test.is_checkpoint).filter(is_unwritten).filter_map(due_task).max()
     }
 }

@@ -6,6 +6,7 @@ use labgrading::{Class, Unwritten};
 
 use super::*;
 use crate::kit::hints;
+use crate::kit::tasks::owning_task;
 use crate::show::{WatchBody, WatchScreen};
 use crate::students::sample_catalog;
 
@@ -209,6 +210,28 @@ fn a_checkpoint_outranks_a_long_test_and_a_stage_is_complete_only_on_one_version
     let fixed = code(("2b", 6), &[]);
     guide.edit(&fixed).finish(&fixed);
     assert!(guide.text().starts_with("2B is complete") && guide.stage.id == "2c");
+}
+
+#[test]
+fn a_checkpoint_belongs_to_the_task_whose_code_it_tests() {
+    let catalog = sample_catalog();
+    let early = catalog.test("2b::match_of_earlier_term").unwrap();
+    let mut guide = Guide::at(&catalog, &code(("2b", 4), &[]));
+    assert!(guide.passes(early) && !guide.saved.is_task_started(&catalog, early));
+
+    let broken = code(("2b", 5), &[&early.id]);
+    guide.edit(&broken).finish(&broken);
+    let screen = guide.screen();
+    assert_eq!(screen.focus.unwrap().id, early.id);
+    assert_eq!(screen.task.and_then(owning_task), Some(5));
+    assert!(screen.regressions.is_empty(), "it has passed only while nothing was replicated");
+
+    // Task 5 has a checkpoint that cannot pass yet, and that holds nobody up.
+    let fixed = code(("2b", 5), &[]);
+    guide.edit(&fixed).finish(&fixed);
+    assert_eq!(guide.screen().task.and_then(owning_task), Some(6));
+    guide.edit(&broken).finish(&broken);
+    assert_eq!(guide.screen().regressions[0].id, early.id);
 }
 
 /// Checks that a screen says nothing false about `code`, and keeps nothing old but the body that was shown `before`.

@@ -4,7 +4,8 @@ use labgrading::{Stage, Test};
 
 use super::Guide;
 use crate::kit::prerequisites::builds_on;
-use crate::run::next_step::{Work, is_general, is_task_started};
+use crate::kit::tasks::{owning_task, task_order};
+use crate::run::next_step::{Work, is_general};
 use crate::show::{WatchBody, WatchScreen, and_more};
 
 impl<'a> Guide<'a> {
@@ -69,17 +70,17 @@ impl<'a> Guide<'a> {
         }
         let task = self.task().filter(|task| task.stage() == test.stage());
         // Code that is already written causes a panic or a deadlock, whichever task's test finds it.
-        let is_next_task = task.is_some_and(|task| task.task == test.task)
-            && !is_task_started(self.catalog, &self.saved, test)
+        let is_next_task = task.is_some_and(|task| owning_task(task) == owning_task(test))
+            && !self.saved.is_task_started(self.catalog, test)
             && !is_general(grade);
         match self.news.fixed {
             Some(fixed) if is_next_task => {
-                Some(format!("{} now passes. Next: task {} (press b).", fixed.id, test.task?))
+                Some(format!("{} now passes. Next: task {} (press b).", fixed.id, owning_task(test)?))
             }
             Some(fixed) => Some(format!("{} now passes. Another test fails:", fixed.id)),
             None => {
                 let (location, _) = self.work().blocking_todo(task?)?;
-                Some(format!("Task {} still has a `todo!`, at {location}.", task?.task?))
+                Some(format!("Task {} still has a `todo!`, at {location}.", owning_task(task?)?))
             }
         }
     }
@@ -118,7 +119,7 @@ impl<'a> Guide<'a> {
     /// Names the stage's failures that no `todo!` explains, but whose tasks have not been started.
     fn other_failures(&self) -> String {
         let failing = Vec::from_iter(self.scope(&self.stage.id).filter(|test| self.has_report(test)));
-        let Some(first) = failing.iter().min_by_key(|test| (!test.is_checkpoint, test.task)) else {
+        let Some(first) = failing.iter().min_by_key(|test| (!test.is_checkpoint, task_order(test))) else {
             return String::new();
         };
         format!("\n\nFailing in later tasks: {}{}.", first.id, and_more(failing.len()))
