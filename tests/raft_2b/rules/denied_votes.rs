@@ -18,13 +18,13 @@ pub(super) fn refused_votes_keep_timer(script: &mut Script) {
     ];
     for (terms, ahead) in [("in its own term", 0), ("in ever higher terms", 10)] {
         for (log, last) in logs {
-            script.lead(1);
+            lead(script);
             let what = format!("{terms} from a candidate with {log}");
             check_denials(script, &timeouts, rule::UP_TO_DATE_VOTE, &what, last, |term| term + ahead);
         }
     }
 
-    script.lead(1);
+    lead(script);
     check_denials(script, &timeouts, rule::OLD_TERM_REJECTED, "with a stale term", LAST, |term| term - 1);
 
     let term = script.get_state().0 + 10;
@@ -60,4 +60,10 @@ fn check_denials(
             format_args!("S0, in term {current}, voted for S2 in term {term}; S2's log ends with {last}"),
         );
     });
+}
+
+/// Like `Script::lead`, but the heartbeat names S0's last entry. A follower that always truncates would otherwise lose its
+/// log, and be blamed here for its votes.
+fn lead(script: &Script) {
+    script.append_entries(1, append(script.get_state().0 + 10, 1, LAST, &[], 0));
 }

@@ -74,7 +74,9 @@ impl Dashboard<'_> {
         let all =
             Vec::from_iter(self.catalog.tests_of(&stage.id).filter(|test| self.saved.is_judged(&test.id)));
         let passed = Vec::from_iter(all.iter().copied().filter(|test| grades.has_passed(&test.id)));
-        let current = task_in_progress(self.catalog, self.saved, &stage.id).and_then(owning_task);
+        let shown = self.screen.task.filter(|test| test.stage() == stage.id);
+        let current =
+            shown.or_else(|| task_in_progress(self.catalog, self.saved, &stage.id)).and_then(owning_task);
         let mark = |task| {
             let tests = || all.iter().filter(|test| owning_task(test) == Some(task));
             let is_done = |test: &&Test| test.task > Some(task) || self.saved.has_ever_passed(&test.id);

@@ -3,8 +3,9 @@
 //! One mistake usually fails many tests, most of them for a rule that they are not about. The checkpoints of a task that
 //! is not written yet fail too, and say nothing about the student's code.
 //!
-//! So a checkpoint comes first if it has violated a rule that it teaches, in a task that the student has started. Then come
-//! panics and blocked threads, timeouts, other rules and end-to-end tests, and last the unwritten tasks.
+//! So a checkpoint that has regressed comes first. Otherwise, the earliest started task with a failed checkpoint does, because
+//! later tasks build on it. A timeout or a race can come from any task's code, so it gives its task no such precedence.
+//! [`Relevance`] decides the rest.
 
 use labgrading::{Catalog, Class, Evidence, Test};
 
@@ -41,11 +42,26 @@ pub(crate) fn choose<'a>(
     let mut open = tests.into_iter().filter(|test| saved.is_open(&test.id)).peekable();
     let stage = open.peek()?.stage();
     let started = last_started_task(catalog, saved, stage);
-    open.filter(|test| test.stage() == stage).min_by_key(|test| {
+    let mut candidates: Vec<&Test> = open.filter(|test| test.stage() == stage).collect();
+    let has_regressed =
+        |test: &&Test| test.is_checkpoint && failure(saved, test).is_some_and(|grade| grade.is_regression);
+    if candidates.iter().any(has_regressed) {
+        candidates.retain(has_regressed);
+    }
+    let is_written = |test: &Test| task_of(test) <= started || saved.is_task_started(catalog, test);
+    let is_conclusive = |test: &&Test| {
+        let is_specific =
+            |grade: &SavedGrade| grade.evidence != Some(Evidence::Silence) && !grade.leads.is_in_races;
+        test.is_checkpoint && is_written(test) && failure(saved, test).is_some_and(is_specific)
+    };
+    if let Some(earliest) = candidates.iter().copied().filter(is_conclusive).map(owning_task).min() {
+        candidates.retain(|test| owning_task(test) <= earliest);
+    }
+    candidates.into_iter().min_by_key(|test| {
         let grade = result(saved, test);
-        let is_written = task_of(test) <= started || saved.is_task_started(catalog, test);
-        let relevance = grade.map_or(Relevance::NotRun, |grade| relevance(test, grade, is_written));
-        let evidence = grade.filter(|_| relevance != Relevance::Unwritten).and_then(|grade| grade.evidence);
+        let relevance = grade.map_or(Relevance::NotRun, |grade| relevance(test, grade, is_written(test)));
+        let evidence =
+            if relevance == Relevance::Unwritten { None } else { grade.and_then(|grade| grade.evidence) };
         (relevance, evidence, task_order(test), failure(saved, test).is_none())
     })
 }
@@ -168,15 +184,21 @@ mod tests {
     }
 
     #[test]
-    fn a_checkpoint_that_failed_for_its_own_rule_comes_before_earlier_tasks() {
-        // The follower always truncates its log.
-        let failures = [
-            ("refused_votes_keep_timer", SavedGrade::violating("UP_TO_DATE_VOTE", Act)),
-            ("old_append_after_newer", SavedGrade::violating("ONLY_CONFLICTS_GO", Act)),
-        ];
-        assert_eq!(chosen(4, &failures), "old_append_after_newer");
-        assert_eq!(chosen(6, &failures), "old_append_after_newer");
-        assert_eq!(chosen(2, &failures), "refused_votes_keep_timer", "task 4 has not been started");
+    fn the_earliest_task_comes_first_unless_it_only_timed_out_or_a_later_one_regressed() {
+        let earlier =
+            |evidence| ("refused_votes_keep_timer", SavedGrade::violating("UP_TO_DATE_VOTE", evidence));
+        let later = |is_regression| {
+            (
+                "old_append_after_newer",
+                SavedGrade { is_regression, ..SavedGrade::violating("ONLY_CONFLICTS_GO", Act) },
+            )
+        };
+        assert_eq!(chosen(6, &[earlier(Act), later(false)]), "refused_votes_keep_timer");
+        assert_eq!(chosen(6, &[earlier(Silence), later(false)]), "old_append_after_newer");
+        assert_eq!(chosen(6, &[earlier(Act), later(true)]), "old_append_after_newer");
+        assert_eq!(chosen(2, &[earlier(Act), later(false)]), "refused_votes_keep_timer");
+        let own_rule = ("vote_restriction", SavedGrade::violating("UP_TO_DATE_VOTE", Act));
+        assert_eq!(chosen(6, &[earlier(Act), own_rule]), "vote_restriction");
     }
 
     #[test]

@@ -287,9 +287,15 @@ impl<'a> Guide<'a> {
         self.reports.get(&test.id).is_some_and(Option::is_some)
     }
 
-    /// A checkpoint of the task that the student is writing.
+    /// A checkpoint of the task that the student is writing: the one on the screen, if its task is started but unfinished.
     fn task(&self) -> Option<&'a Test> {
-        task_in_progress(self.catalog, &self.saved, &self.stage.id)
+        let is_unfinished = |test: &&Test| {
+            test.stage() == self.stage.id
+                && !self.saved.has_ever_passed(&test.id)
+                && self.saved.is_task_started(self.catalog, test)
+        };
+        let shown = self.shown.as_ref().map(|shown| shown.test).filter(is_unfinished);
+        shown.or_else(|| task_in_progress(self.catalog, &self.saved, &self.stage.id))
     }
 
     /// The test that the screen is about, unless nothing is open.
