@@ -392,7 +392,7 @@ tests = [
         refused(r#"{ name = "x" }"#, "missing field `title`");
         refused(
             r#"{ name = "x", title = "", pionts = 2 }"#,
-            "unknown field `pionts`, expected one of `name`, `title`, `points`, `seeds`, `time_limit_s`, `step_limit`, `precautions`, `task`, `faults`",
+            "unknown field `pionts`, expected one of `name`, `title`, `points`, `seeds`, `time_limit_s`, `step_limit`, `precautions`, `task`, `belongs_to`, `faults`",
         );
         refused(r#"{ name = "x", title = "", task = 0 }"#, "tasks are numbered from 1");
         refused(
