@@ -9,24 +9,26 @@
 
 // A service needs no unsafe code, and could use it to tamper with a test's memory.
 #![forbid(unsafe_code)]
+// `cargo lab` reports unused variables itself, but only in functions without a `todo!`.
+#![cfg_attr(all(has_todo, not(feature = "traced")), allow(unused_variables))]
 
 mod messages;
 
-// The skeletons have imports and parameters that only later stages use. How students organize and document their code
+// The skeletons have imports and functions that only later stages use. How students organize and document their code
 // is up to them.
-#[cfg_attr(has_todo, allow(dead_code, unused_imports, unused_variables, unreachable_code))]
+#[cfg_attr(has_todo, allow(dead_code, unused_imports, unreachable_code))]
 #[allow(missing_docs, unreachable_pub)]
 // release: omit begin
 #[cfg_attr(feature = "solution", path = "../../staff/solutions/kv/client.rs")]
 // release: omit end
 mod client;
-#[cfg_attr(has_todo, allow(dead_code, unused_imports, unused_variables, unreachable_code))]
+#[cfg_attr(has_todo, allow(dead_code, unused_imports, unreachable_code))]
 #[allow(missing_docs, unreachable_pub)]
 // release: omit begin
 #[cfg_attr(feature = "solution", path = "../../staff/solutions/kv/lock.rs")]
 // release: omit end
 mod lock;
-#[cfg_attr(has_todo, allow(dead_code, unused_imports, unused_variables, unreachable_code))]
+#[cfg_attr(has_todo, allow(dead_code, unused_imports, unreachable_code))]
 #[allow(missing_docs, unreachable_pub)]
 // release: omit begin
 #[cfg_attr(feature = "solution", path = "../../staff/solutions/kv/server.rs")]

@@ -11,8 +11,10 @@
 
 // A store needs no unsafe code, and could use it to tamper with a test's memory.
 #![forbid(unsafe_code)]
-// The skeletons have imports and parameters that only later stages use.
-#![cfg_attr(has_todo, allow(dead_code, unused_imports, unused_variables, unreachable_code))]
+// `cargo lab` reports unused variables itself, but only in functions without a `todo!`.
+#![cfg_attr(all(has_todo, not(feature = "traced")), allow(unused_variables))]
+// The skeletons have imports and functions that only later stages use.
+#![cfg_attr(has_todo, allow(dead_code, unused_imports, unreachable_code))]
 
 mod config;
 mod messages;

@@ -11,6 +11,7 @@ use serde::Deserialize;
 
 use super::activity::Activity;
 use super::recovery::Mark;
+use super::warnings::Subject;
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::os::process_group::{self, Group};
@@ -123,16 +124,16 @@ pub(super) fn with_recovery(
     command: impl Fn() -> Command,
     traced: &[&str],
     mut log: Option<&mut String>,
-) -> Result<BTreeMap<String, PathBuf>, Failed> {
+) -> Result<Output, Failed> {
     let mark = Mark::set(kit.target())?;
-    let mut result = run(command(), what, &mark, traced, log.as_deref_mut());
+    let mut result = run(kit, command(), what, &mark, traced, log.as_deref_mut());
     if mark.was_found && result.as_ref().is_err_and(|failed| failed.is_doubtful) {
         terminal::say("an interrupted build left incomplete files; removing them and rebuilding");
         mark.clean()?;
         if let Some(log) = &mut log {
             log.clear();
         }
-        result = run(command(), what, &mark, traced, log);
+        result = run(kit, command(), what, &mark, traced, log);
     }
     match &result {
         Err(Failed { error: Error::Interrupted(_), .. }) => {}
@@ -143,16 +144,17 @@ pub(super) fn with_recovery(
     result
 }
 
-/// Runs cargo and returns the binaries it built, by name. `what` describes them to the user.
+/// Runs cargo. `what` describes the binaries to the user.
 ///
 /// If one of the `traced` packages does not compile, no diagnostic is shown, because the caller builds it again.
 fn run(
+    kit: &Kit,
     mut cargo: Command,
     what: &'static str,
     mark: &Mark,
     traced: &[&str],
     mut log: Option<&mut String>,
-) -> Result<BTreeMap<String, PathBuf>, Failed> {
+) -> Result<Output, Failed> {
     cargo.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let activity = Arc::new(Activity::new());
     let mut group = Group::start(cargo).map_err(cannot_run)?;
@@ -172,8 +174,8 @@ fn run(
         None => progress.make_room(|| drop(anstream::stderr().write_all(text.as_bytes()))),
     };
     let on_diagnostic = |text: &str| if traced.is_empty() { show(text) } else { held.push_str(text) };
-    let Built { programs, first_error, located_errors } =
-        read_messages(output, &activity, is_verbose, on_diagnostic)?;
+    let Built { output, first_error, located_errors } =
+        read_messages(kit, output, &activity, is_verbose, on_diagnostic)?;
     if !held.is_empty() && first_error.as_ref().is_none_or(|error| !traced.contains(&error.package.as_str()))
     {
         show(&held);
@@ -189,7 +191,7 @@ fn run(
     }
     check_interrupt()?;
     if status.success() {
-        return Ok(programs);
+        return Ok(output);
     }
     Err(Failed { located_errors, ..failure(what, first_error, &cargos_own.join().unwrap_or_default()) })
 }
@@ -206,23 +208,33 @@ fn cannot_run(error: std::io::Error) -> Error {
     Error::Kit(format!("cannot run cargo: {error}"))
 }
 
+/// The result of a successful build.
+#[derive(Default)]
+pub(super) struct Output {
+    /// The binaries, by name.
+    pub(super) programs: BTreeMap<String, PathBuf>,
+    /// The first warning about a finished function, on one line, in the last lab that has one.
+    pub(super) warning: Option<String>,
+}
+
 /// The outcome of a build, according to cargo's messages.
 #[derive(Default)]
 struct Built {
-    /// The binaries, by name.
-    programs: BTreeMap<String, PathBuf>,
+    output: Output,
     first_error: Option<FirstError>,
     located_errors: Vec<LocatedError>,
 }
 
 /// Reads all of cargo's messages. Passes on compiler errors and, if `is_verbose`, warnings from the student's crates.
 fn read_messages(
+    kit: &Kit,
     output: ChildStdout,
     activity: &Activity,
     is_verbose: bool,
     mut on_diagnostic: impl FnMut(&str),
 ) -> Result<Built, Error> {
     let mut built = Built::default();
+    let mut warned_package = String::new();
     for line in BufReader::new(output).lines() {
         let Ok(message) = serde_json::from_str::<CargoMessage>(&line.map_err(cannot_run)?) else { continue };
         let package = message.package_id.as_deref().map(package_name).unwrap_or_default().to_owned();
@@ -230,6 +242,16 @@ fn read_messages(
             let is_error = diagnostic.level.starts_with("error");
             let is_of_what_was_built = diagnostic.is_of_what_was_built();
             let error = diagnostic.to_error();
+            if diagnostic.level == "warning" && is_students_crate(&package) {
+                match Subject::of(kit, &diagnostic.spans) {
+                    Subject::Unfinished if error.code.as_deref() == Some("unused_variables") => continue,
+                    Subject::Finished { location } if warned_package != package => {
+                        built.output.warning = Some(format!("{location}: {}", diagnostic.message));
+                        warned_package.clone_from(&package);
+                    }
+                    _ => {}
+                }
+            }
             let mut text = diagnostic.rendered.unwrap_or_default();
             // The fix comes first, because the compiler's own suggestion may be wrong.
             if let Some(fix) = error.known_fix() {
@@ -246,7 +268,7 @@ fn read_messages(
             if target.kind.iter().any(|kind| kind == "lib") {
                 activity.note_library(&package);
             }
-            built.programs.extend(message.executable.map(|program| (target.name, program)));
+            built.output.programs.extend(message.executable.map(|program| (target.name, program)));
         }
     }
     Ok(built)

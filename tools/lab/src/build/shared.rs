@@ -39,7 +39,12 @@ pub(crate) fn once_per_run(
         let sources = [(test.lab().to_owned(), kit.source(Code::STUDENT, test.lab())?)].into();
         let in_use = installed::mark_in_use(&program).into_iter().collect();
         let programs = [(test.stage().to_owned(), program)].into();
-        return Ok(super::binaries(kit, Code::STUDENT, sources, Build { programs, in_use, untraced }));
+        return Ok(super::binaries(
+            kit,
+            Code::STUDENT,
+            sources,
+            Build { programs, in_use, untraced, warning: None },
+        ));
     }
     let binaries = super::stages(catalog, kit, &[test], Code::STUDENT, None)?;
     let program = binaries.program(test.stage()).to_string_lossy();

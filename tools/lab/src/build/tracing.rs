@@ -10,7 +10,7 @@ use std::process::Command;
 
 use labgrading::Lab;
 
-use super::cargo::{Failed, with_recovery};
+use super::cargo::{Failed, Output, with_recovery};
 use crate::error::Error;
 use crate::kit::{Code, Kit};
 use crate::run::binaries::why_untraced;
@@ -28,6 +28,8 @@ pub(super) struct Build {
     pub(super) in_use: Vec<File>,
     /// The labs' packages that compile only without the attribute.
     pub(super) untraced: Vec<String>,
+    /// See [`Output::warning`].
+    pub(super) warning: Option<String>,
 }
 
 /// Runs the cargo command that `command` returns, for features that trace as many of the student's `labs` as possible.
@@ -48,7 +50,7 @@ pub(super) fn build<'a>(
     let sources =
         hinted.iter().map(|lab| kit.source(Code::STUDENT, &lab.id)).collect::<Result<Vec<_>, _>>()?;
     let (mut traced, mut untraced) = (packages(kit, code, own.iter().copied()), Vec::new());
-    let programs = loop {
+    let Output { programs, warning } = loop {
         let features = features(&traced);
         match with_recovery(kit, what, || command(&features), &traced, log.as_deref_mut()) {
             Err(Failed {
@@ -70,7 +72,7 @@ pub(super) fn build<'a>(
                 }
                 return Err(error);
             }
-            Ok(programs) => break programs,
+            Ok(output) => break output,
         }
     };
     hinted.iter().try_for_each(|lab| compile_error::forget(kit, &lab.id))?;
@@ -78,7 +80,7 @@ pub(super) fn build<'a>(
         let text = fitted(&format!("warning: {}", why_untraced(package)), terminal::width());
         terminal::say(text.trim_end().replacen("warning:", &painted(DULL, "warning:"), 1));
     }
-    Ok(Build { programs, in_use: Vec::new(), untraced })
+    Ok(Build { programs, in_use: Vec::new(), untraced, warning })
 }
 
 /// The packages of the `labs` that can be traced.

@@ -59,6 +59,20 @@ pub fn items(source: &str) -> Result<Vec<Item>, usize> {
     Ok(items)
 }
 
+/// The source of the outermost function that includes this line.
+pub(crate) fn function_at(source: &str, line: usize) -> Option<&str> {
+    let mut stream: TokenStream = source.parse().ok()?;
+    loop {
+        let trees =
+            split(stream).into_iter().find(|trees| line <= trees[trees.len() - 1].span().end().line)?;
+        match (keyword(&trees)?.1, trees.last()?) {
+            ("fn", _) => return source.get(range(&trees)),
+            ("impl" | "mod" | "trait", TokenTree::Group(body)) => stream = body.stream(),
+            _ => return None,
+        }
+    }
+}
+
 /// Groups tokens into items, none of which is empty. Inner attributes and doc comments are dropped.
 fn split(stream: TokenStream) -> Vec<Vec<TokenTree>> {
     let (mut items, mut trees, mut has_value) = (Vec::new(), Vec::new(), false);

@@ -24,6 +24,7 @@ mod tokens;
 use std::fmt::{self, Display, Write as _};
 
 pub(crate) use self::file_names::{MisnamedFiles, misnamed_files};
+pub(crate) use self::items::function_at;
 #[doc(hidden)]
 pub use self::items::{Item, items};
 pub(crate) use self::layout::{CodeLine, adopt_names, code_lines};

@@ -23,6 +23,8 @@ pub struct Binaries {
     pub(crate) unbuilt: BTreeMap<String, String>,
     /// The packages that compile only without `#[labrpc::traced]`.
     pub(crate) untraced: Vec<String>,
+    /// The compiler's first warning about a function that the student has finished.
+    pub(crate) warning: Option<String>,
     /// True if no student's code is under test, so that reports may show the staff's.
     pub(crate) is_staffs: bool,
     /// For each lab, the hash of the files that its binaries must have been built from.

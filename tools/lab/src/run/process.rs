@@ -476,6 +476,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let test = &sample_catalog().tests[0];
         let binaries = Binaries {
+            warning: None,
             programs: [(test.stage().into(), folder.path().join("missing"))].into(),
             _in_use: Default::default(),
             unbuilt: BTreeMap::new(),

@@ -469,6 +469,7 @@ fn watch_screen<'a>(catalog: &'a Catalog, grades: &SavedGrades) -> WatchScreen<'
     let (stage, scope) = (catalog.stage("2b").unwrap(), catalog.tests_of("2b").collect());
     let (grades, body) = (grades.clone(), WatchBody::Guidance(String::new()));
     WatchScreen {
+        compiler_warning: None,
         offers: Vec::new(),
         stage,
         task,

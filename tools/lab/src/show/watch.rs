@@ -31,6 +31,8 @@ pub(crate) struct WatchScreen<'a> {
     pub(crate) awaited_task: Option<u32>,
     /// Warnings about real clocks, threads and locks.
     pub(crate) warnings: Vec<String>,
+    /// The compiler's first warning about a finished function.
+    pub(crate) compiler_warning: Option<String>,
     pub(crate) changes: Changes,
     /// The optional stages that the student can start now, each with a digit.
     pub(crate) offers: Vec<&'a Stage>,
@@ -77,7 +79,9 @@ impl WatchScreen<'_> {
 
     fn with_banner(&self, body: &str, width: usize) -> String {
         let banner = if self.is_outdated { Some(OUTDATED) } else { self.banner.as_deref() };
-        banner.map(|banner| clipped(banner, width) + "\n").unwrap_or_default() + body
+        let warning = self.compiler_warning.as_ref().map(|warning| format!("warning: {warning}"));
+        let lines = [warning.as_deref(), banner].into_iter().flatten();
+        lines.map(|line| clipped(line, width) + "\n").collect::<String>() + body
     }
 
     /// Such as `Regression in task 4 of 2B: append_table and 2 more`.

@@ -62,7 +62,7 @@ impl<'a> Round<'a> {
         publish(Update::Warnings(self.warnings()?));
         let binaries = build::stages(self.catalog, self.kit, &self.tests, Code::STUDENT, Some(errors))?;
         let binaries = if self.is_in_full { binaries } else { binaries.with_quick_reports() };
-        publish(Update::Built);
+        publish(Update::Built { warning: binaries.warning.clone() });
         let seeds = |test: &Test| SeedRange { first: 1, last: test.seeds };
         // Checkpoints are ranked against each other, so they are published together. A long test is news on its own.
         let mut stored = Ok(());

@@ -23,8 +23,10 @@ use crate::run::saved_grades::{Changes, SavedGrade, SavedGrades};
 pub(super) enum Update {
     /// The lint's warnings, which may explain a test that never ends.
     Warnings(Vec<String>),
-    /// The code compiles.
-    Built,
+    /// The code compiles, possibly with a warning about a finished function.
+    Built {
+        warning: Option<String>,
+    },
     /// Why the code cannot be run: usually the compiler's errors.
     Failed(String),
     Graded(Vec<TestResult>),
@@ -48,6 +50,7 @@ struct Shown<'a> {
 #[derive(Default)]
 struct News<'a> {
     warnings: Vec<String>,
+    compiler_warning: Option<String>,
     changes: Changes,
     /// The test that was on the screen, and now passes.
     fixed: Option<&'a Test>,
@@ -127,7 +130,12 @@ impl<'a> Guide<'a> {
                 let new = warnings.into_iter().filter(|warning| !self.news.warnings.contains(warning));
                 self.news.warnings.extend(Vec::from_iter(new));
             }
-            Update::Built => (self.error, self.news.has_failed) = (None, false),
+            Update::Built { warning } => {
+                self.error = None;
+                self.news.has_failed = false;
+                // Later rounds may build fewer labs.
+                self.news.compiler_warning = self.news.compiler_warning.take().or(warning);
+            }
             Update::Failed(error) => (self.error, self.news.has_failed) = (Some(error), true),
             Update::Graded(results) => results.into_iter().for_each(|result| self.record(result)),
         }

@@ -56,7 +56,10 @@ impl Code {
     /// The updates of a round.
     fn round(&self, tests: &[&Test]) -> Vec<Update> {
         match self.compiles {
-            true => vec![Update::Built, Update::Graded(tests.iter().map(|test| self.run(test)).collect())],
+            true => vec![
+                Update::Built { warning: None },
+                Update::Graded(tests.iter().map(|test| self.run(test)).collect()),
+            ],
             false => vec![Update::Failed(self.hash())],
         }
     }

@@ -36,6 +36,7 @@ impl<'a> Guide<'a> {
             grades: self.saved.filter_map(|id, _| self.current_grade(self.catalog.test(id)?).cloned()),
             awaited_task: self.unwritten_task(&self.stage.id).filter(|_| has_long_tests),
             warnings: self.news.warnings.clone(),
+            compiler_warning: self.news.compiler_warning.clone(),
             changes: self.news.changes.clone(),
             is_outdated,
             banner,
