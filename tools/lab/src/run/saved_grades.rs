@@ -35,6 +35,9 @@ pub(crate) struct SavedGrades {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Completion {
     stage: String,
+    /// The earlier stages that the same run completed.
+    #[serde(default)]
+    earlier: Vec<String>,
     /// The hash of the student's files in all labs.
     source: String,
 }
@@ -78,6 +81,10 @@ pub(crate) struct SavedGrade {
     /// True if the test passed before its task was started. Missing in files written by older kits.
     #[serde(default)]
     pub(crate) is_early: bool,
+    /// True if no other version of the code has got past the `todo!`s of earlier stages in this test. Missing in files
+    /// written by older kits.
+    #[serde(default)]
+    pub(crate) is_first_version: bool,
 }
 
 impl SavedGrade {
@@ -109,6 +116,7 @@ impl SavedGrade {
             notes: report.filter(|_| is_unwritten).map(after_summary).unwrap_or_default(),
             is_regression: false,
             is_early: false,
+            is_first_version: false,
         }
     }
 }
@@ -151,10 +159,25 @@ impl SavedGrades {
     pub(crate) fn insert(&mut self, catalog: &Catalog, test: &Test, grade: SavedGrade) {
         // A student who restores the stage's skeleton starts over.
         let is_reset = grade.unwritten().is_some_and(|todo| todo.is_of(test.stage()));
-        let was_early = self.tests.get(&test.id).is_some_and(|last| last.is_early);
+        let last = self.tests.get(&test.id);
+        let was_early = last.is_some_and(|last| last.is_early);
         let is_regression = grade.is_open() && self.has_ever_passed(&test.id) && !is_reset && !was_early;
         let is_early = !grade.is_open() && can_pass_early(test) && !self.is_task_started(catalog, test);
-        self.tests.insert(test.id.clone(), SavedGrade { is_regression, is_early, ..grade });
+        let is_first_version = last.is_none_or(|last| {
+            let was_blocked = last.unwritten().is_some_and(|todo| !todo.is_of(test.stage()));
+            was_blocked || (last.is_first_version && last.source == grade.source)
+        });
+        // A short run does not undo a longer one of the same code.
+        let passed = match last {
+            Some(last) if last.source == grade.source && !last.is_open() && !grade.is_open() => {
+                last.passed.max(grade.passed)
+            }
+            _ => grade.passed,
+        };
+        self.tests.insert(
+            test.id.clone(),
+            SavedGrade { is_regression, is_early, is_first_version, passed, ..grade },
+        );
     }
 
     /// True if the task for which `test` is due has been started: a checkpoint that needs it has passed, now or earlier.
@@ -179,18 +202,34 @@ impl SavedGrades {
         SavedGrades { tests: tests.collect(), completion: None }
     }
 
-    /// The ID of the stage that was completed last, unless the student has edited a file since.
-    pub(crate) fn just_completed(&self, kit: &Kit) -> Result<Option<&str>, Error> {
-        let Some(Completion { stage, source }) = &self.completion else { return Ok(None) };
-        Ok((*source == all_sources(kit)?).then_some(stage))
+    /// The IDs of the stages that were completed last, unless the student has edited a file since.
+    pub(crate) fn just_completed(&self, kit: &Kit) -> Result<Vec<&String>, Error> {
+        match &self.completion {
+            Some(Completion { stage, earlier, source }) if *source == all_sources(kit)? => {
+                Ok(earlier.iter().chain([stage]).collect())
+            }
+            _ => Ok(Vec::new()),
+        }
     }
 
-    /// The last stage that is complete now, but was not `before`.
-    fn newly_complete<'a>(&self, catalog: &'a Catalog, before: &SavedGrades) -> Option<&'a Stage> {
-        catalog.stages.iter().rfind(|stage| {
-            let is_open =
-                |saved: &SavedGrades| catalog.tests_of(&stage.id).any(|test| saved.is_open(&test.id));
-            is_open(before) && !is_open(self)
+    /// The IDs of the stages that pass now, but did not `before`, or only on too few seeds.
+    fn newly_complete(&self, catalog: &Catalog, before: &SavedGrades) -> Vec<String> {
+        let mut stages = Vec::new();
+        for Stage { id, .. } in &catalog.stages {
+            let is_open = |saved: &SavedGrades| catalog.tests_of(id).any(|test| saved.is_open(&test.id));
+            let has_gained_seeds = before.lacks_seeds(catalog, id) && !self.lacks_seeds(catalog, id);
+            if !is_open(self) && (is_open(before) || has_gained_seeds) {
+                stages.push(id.clone());
+            }
+        }
+        stages
+    }
+
+    /// True if one of a stage's tests has passed, but on fewer seeds than its default.
+    pub(crate) fn lacks_seeds(&self, catalog: &Catalog, stage: &str) -> bool {
+        catalog.tests_of(stage).any(|test| {
+            // Older kits did not count the seeds.
+            self.has_passed(&test.id) && (1..test.seeds).contains(&self.tests[&test.id].passed)
         })
     }
 
@@ -276,8 +315,9 @@ pub(crate) fn update(
     let changes = Changes::since(&before, &built, &todos::remaining(kit)?);
     let mut status = before.clone();
     status.add(catalog, binaries, grades);
-    if let Some(stage) = status.newly_complete(catalog, &before) {
-        status.completion = Some(Completion { stage: stage.id.clone(), source: all_sources(kit)? });
+    let mut earlier = status.newly_complete(catalog, &before);
+    if let Some(stage) = earlier.pop() {
+        status.completion = Some(Completion { stage, earlier, source: all_sources(kit)? });
     }
     write_note(kit, GRADES, &status)?;
     Ok((status, changes))
@@ -328,10 +368,10 @@ mod tests {
             let tests = tests.map(|test| (test.id.clone(), SavedGrade::default())).collect();
             SavedGrades { tests, completion: None }
         };
-        let complete =
-            |before, now| passing(now).newly_complete(&catalog, &passing(before)).map(|stage| &*stage.id);
-        assert_eq!(complete(&["2a", "2b"], &["2a", "2b", "3a"]), Some("3a"));
-        assert_eq!(complete(&["2a", "3a"], &["2a", "2b", "3a"]), Some("2b"));
-        assert_eq!(complete(&["2a", "2b"], &["2a", "2b"]), None);
+        let complete = |before, now| passing(now).newly_complete(&catalog, &passing(before)).join(" ");
+        assert_eq!(complete(&["2a", "2b"], &["2a", "2b", "3a"]), "3a");
+        assert_eq!(complete(&["2a", "3a"], &["2a", "2b", "3a"]), "2b");
+        assert_eq!(complete(&["2a", "2b"], &["2a", "2b"]), "");
+        assert_eq!(complete(&["2a"], &["2a", "2b", "2c"]), "2b 2c");
     }
 }

@@ -215,6 +215,7 @@ impl<'a> Session<'a> {
 
     fn pane_for(&mut self, key: char, test: &'a Test) -> Result<Option<Pane<'a>>, Error> {
         let has_report = matches!(self.screen.body, WatchBody::Report(_));
+        let has_failed = has_report || failure(&self.screen.grades, test).is_some();
         Ok(Some(match key {
             'h' | 'd' | 's' if self.screen.is_outdated => {
                 Pane::Text("Your new code is being graded. Its result will appear here.".into())
@@ -229,13 +230,13 @@ impl<'a> Session<'a> {
             'h' | 't' => Pane::Task(self.hint(Request::Task(self.task_beside(test).unwrap_or(test)))?),
             'b' => Pane::Book { passage: self.passage(test)?, is_new: true },
             'l' => Pane::List(self.screen.regressions.first().unwrap_or(&test)),
-            'd' if has_report => self.start("play", &test.id)?,
+            'd' if has_failed => self.start("play", &test.id)?,
             'd' => Pane::Text("There is no failing run to debug.".into()),
             's' if !SEARCH_STAGES.contains(&test.stage()) => Pane::Text(format!(
                 "The search covers only these stages: {}.",
                 SEARCH_STAGES.join(", ").to_uppercase()
             )),
-            's' if self.screen.focus.is_some() && !has_report => {
+            's' if self.screen.focus.is_some() && !has_failed => {
                 Pane::Text(format!("{} has not failed, so there is nothing to search for yet.", test.id))
             }
             's' => self.start("search", test.stage())?,

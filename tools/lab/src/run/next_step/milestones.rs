@@ -9,16 +9,30 @@ use crate::run::scenario::SEARCH_STAGES;
 /// The number of seeds needed to expose most rare failures.
 const MANY_SEEDS: u64 = 1000;
 
+/// Where the course ends for a learner who submits nothing.
+const LAST_PAGE: &str = "To check what you have learned, read:\n      handouts/src/done.md\n";
+
 impl Work<'_> {
     /// Announces the stage that has just been completed, with its score and follow-up steps. Empty if there is none,
     /// or if the summary of the course takes its place.
     pub(crate) fn completion(&self, suffix: &str) -> String {
         let is_news =
             |stage: &&Stage| self.is_complete(stage) && !self.is_given(stage) && !self.is_course_complete();
-        let Some(stage) = self.completed.filter(is_news) else { return String::new() };
-        let (id, upper, points) =
-            (&stage.id, stage.id.to_uppercase(), self.points(|test| test.stage() == stage.id));
-        let mut text = format!(
+        let stages: Vec<&Stage> = self.completed.iter().copied().filter(is_news).collect();
+        let Some((stage, earlier)) = stages.split_last() else { return String::new() };
+        if let Some(text) = self.missing_seeds(&stages, suffix) {
+            // Without a next stage, `finished` says the same.
+            return if self.stage().is_some() { text } else { String::new() };
+        }
+        let id = &stage.id;
+        let upper = id.to_uppercase();
+        let points = self.points(|test| test.stage() == stage.id);
+        let mut text = String::new();
+        if !earlier.is_empty() {
+            let names: Vec<String> = earlier.iter().map(|stage| stage.id.to_uppercase()).collect();
+            text += &format!("Now complete: {}.\n", names.join(", "));
+        }
+        text += &format!(
             "{upper} is complete, with {points} of {points} points. Commit it:\n      \
              git add .\n      git commit -m \"{upper}\"\n"
         );
@@ -48,13 +62,34 @@ impl Work<'_> {
                 old.join(" ")
             );
         }
+        let stages: Vec<&Stage> = self.own_stages().collect();
+        if let Some(text) = self.missing_seeds(&stages, suffix) {
+            return text;
+        }
         if self.is_course_complete() {
             return self.summary(suffix);
+        }
+        if self.version.is_self_study {
+            return format!("Every required stage is complete.\n{LAST_PAGE}");
         }
         format!(
             "Every required stage is complete. Look for rare failures, and then submit:\n      \
              cargo lab test --seeds {MANY_SEEDS}{suffix}\n      cargo lab submit\n"
         )
+    }
+
+    /// Says which of these stages have passed only on fewer seeds than the default, if any have.
+    fn missing_seeds(&self, stages: &[&Stage], suffix: &str) -> Option<String> {
+        let ids = stages.iter().map(|stage| stage.id.as_str());
+        let ids: Vec<&str> = ids.filter(|id| self.last.lacks_seeds(self.catalog, id)).collect();
+        if ids.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "{} passed, but on fewer seeds than the default. Run all of them:\n      cargo lab test {}{suffix}\n",
+            ids.join(", ").to_uppercase(),
+            ids.join(" ")
+        ))
     }
 
     /// The commands that start the optional stages which are open, unless a finished stage must be graded again first.
@@ -78,14 +113,20 @@ impl Work<'_> {
                     &format!("      lab {}  {:<width$}  {points:>3} points  {names}\n", lab.id, lab.title);
             }
         }
-        text += "Commit your work, and pack it for submission:\n      cargo lab submit\n";
+        if !self.version.is_self_study {
+            text += "Commit your work, and pack it for submission:\n      cargo lab submit\n";
+        }
         if let Some(Stage { id, .. }) = self.own_stages().last() {
             text += &rare_failures(id, suffix);
         }
         if self.own_stages().any(|stage| stage.id == END_OF_CORE) {
             text += &cluster_and_quiz(suffix);
         }
-        text + "Try Paxos, ZAB, caches, overload and locks:\n      cargo lab experiment\n"
+        text += "Try Paxos, ZAB, caches, overload and locks:\n      cargo lab experiment\n";
+        if self.version.is_self_study {
+            text += LAST_PAGE;
+        }
+        text
     }
 
     /// The stages that are the student's to write.

@@ -35,15 +35,15 @@ pub(crate) struct Work<'a> {
     version: Version,
     /// See [`set_focus`].
     focus: Option<&'a Test>,
-    /// The stage that the student has completed since the last edit, if any.
-    completed: Option<&'a Stage>,
-    /// True if the kit has answers for that stage.
+    /// The stages that the student has completed since the last edit, in order.
+    completed: Vec<&'a Stage>,
+    /// True if the kit has answers for the last of them.
     has_answers: bool,
 }
 
 impl<'a> Work<'a> {
     pub(crate) fn new(catalog: &'a Catalog, last: &'a SavedGrades, version: Version) -> Work<'a> {
-        Work { catalog, last, version, focus: None, completed: None, has_answers: false }
+        Work { catalog, last, version, focus: None, completed: Vec::new(), has_answers: false }
     }
 
     /// Finds the remaining `todo!`s. `last` contains the latest grades, which are up to date if they match the
@@ -60,15 +60,16 @@ impl<'a> Work<'a> {
     ) -> Result<Work<'a>, Error> {
         let focus = read_note::<Option<String>>(kit, FOCUS)?.filter(|id| last.is_open(id));
         let focus = focus.and_then(|id| catalog.test(&id));
-        let completed = last.just_completed(kit)?.and_then(|id| catalog.stage(id));
-        let has_answers = completed.is_some_and(|stage| answers::cover(kit, &stage.id));
+        let completed: Vec<&Stage> =
+            last.just_completed(kit)?.into_iter().filter_map(|id| catalog.stage(id)).collect();
+        let has_answers = completed.last().is_some_and(|stage| answers::cover(kit, &stage.id));
         Ok(Work { focus, ..Work::new(catalog, last, Version::read(catalog, kit, codes)?) }
             .after(completed, has_answers))
     }
 
-    /// The same work, just after the student has `completed` a stage.
-    pub(crate) fn after(self, completed: Option<&'a Stage>, has_answers: bool) -> Work<'a> {
-        Work { completed, has_answers, ..self }
+    /// The same work, just after the student has `completed` these stages.
+    pub(crate) fn after(self, completed: impl IntoIterator<Item = &'a Stage>, has_answers: bool) -> Work<'a> {
+        Work { completed: completed.into_iter().collect(), has_answers, ..self }
     }
 
     /// The stage to work on: the first incomplete stage that is required or has been graded. `None` if there is none.
@@ -100,8 +101,28 @@ impl<'a> Work<'a> {
         let next = first(&|stage| has_begun || is_begun(stage)).or_else(|| first(&|_| true));
         // An optional stage that has been started takes precedence over required stages that have not.
         let chosen = || first(&|stage| stage.is_further && is_begun(stage));
-        let stage = next.filter(|stage| is_begun(stage)).or_else(chosen).or(next)?;
+        let stage = next
+            .filter(|stage| is_begun(stage))
+            .or_else(chosen)
+            .or_else(|| self.next_in_optional_lab())
+            .or(next)?;
         Some(self.needed_by(stage).unwrap_or(stage))
+    }
+
+    /// The stage after the last complete one, in a lab that is optional as a whole. Starting such a lab chooses all of it.
+    fn next_in_optional_lab(&self) -> Option<&'a Stage> {
+        let is_open = |stage: &Stage| open_tests(self.catalog, self.last, stage).next().is_some();
+        for lab in &self.catalog.labs {
+            let stages: Vec<&Stage> =
+                self.catalog.stages.iter().filter(|stage| stage.lab() == lab.id).collect();
+            if stages.iter().all(|stage| stage.is_further)
+                && let Some(complete) = stages.iter().rposition(|stage| !is_open(stage))
+                && let Some(next) = stages.get(complete + 1).filter(|next| !self.is_given(next))
+            {
+                return Some(next);
+            }
+        }
+        None
     }
 
     /// The stage that must be finished first, because tests of `stage` have reached one of its `todo!`s.

@@ -187,7 +187,7 @@ fn a_completed_stage_offers_the_comparison_only_in_a_kit_with_answers() {
     let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
     grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
     for has_answers in [false, true] {
-        let work = Work { completed: catalog.stage("2a"), has_answers, ..work(&catalog, &grades, "") };
+        let work = work(&catalog, &grades, "").after(catalog.stage("2a"), has_answers);
         assert_eq!(work.completion("").contains("cargo lab answer 2a\n"), has_answers);
     }
 }
@@ -203,7 +203,7 @@ fn the_stage_that_was_just_completed_is_named_with_its_score() {
         .tests
         .insert(catalog.tests_of("2d").next().unwrap().id.clone(), last(Some(Class::Safety), "wrong"));
     let text = |grades: &SavedGrades, completed| {
-        let mut work = Work { completed: catalog.stage(completed), ..work(&catalog, grades, "") };
+        let mut work = work(&catalog, grades, "").after(catalog.stage(completed), false);
         work.version.sources.insert("3".into(), vec!["now".into()]);
         work.describe("")
     };
@@ -269,4 +269,19 @@ fn optional_stages_are_not_begun_by_an_edit_nor_offered_if_they_are_given() {
     assert!(work.stage().is_none());
     let text = work.describe("");
     assert!(text.ends_with("optional stage:\n      4A sharding  cargo lab test 4a\n"), "{text}");
+}
+
+#[test]
+fn a_stage_is_not_complete_on_too_few_seeds() {
+    let catalog = sample_catalog();
+    let mut grades = SavedGrades::default();
+    let mut after = |passed| {
+        for test in catalog.tests_of("2a") {
+            grades.insert(&catalog, test, SavedGrade { passed, ..last(None, "") });
+        }
+        work(&catalog, &grades, "").after(catalog.stage("2a"), false).describe("")
+    };
+    assert!(after(2).starts_with("2A passed, but on fewer seeds than the default."));
+    assert!(after(100).starts_with("2A is complete"));
+    assert!(after(2).starts_with("2A is complete"), "the same code has passed on more");
 }

@@ -6,7 +6,7 @@ use labgrading::{Catalog, Lab};
 
 use crate::error::Error;
 use crate::kit::todos::{self, Todo, was_shipped_complete};
-use crate::kit::{Code, Kit};
+use crate::kit::{Code, Kit, answers};
 use crate::run::saved_grades::SavedGrade;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -19,6 +19,8 @@ pub(crate) struct Version {
     pub(crate) given: BTreeSet<String>,
     /// The labs whose code is entirely replaced, as with `--raft reference`.
     pub(crate) replaced: BTreeSet<String>,
+    /// True in a kit with answers, whose work nobody collects.
+    pub(crate) is_self_study: bool,
 }
 
 impl Version {
@@ -37,6 +39,7 @@ impl Version {
             sources: catalog.labs.iter().map(sources).collect::<Result<_, Error>>()?,
             given: labs_where(&|lab| was_shipped_complete(kit, lab, &todos)),
             replaced: labs_where(&|lab| codes.iter().all(|code| code.given_for(lab).is_some())),
+            is_self_study: answers::are_in(kit),
             todos,
         })
     }

@@ -74,6 +74,22 @@ impl Work<'_> {
             Some((location, task)) => format!("Write this in {location}\n      {task}"),
             None => "It has not run on your current code yet.".into(),
         };
+        self.task_with(test, &state)
+    }
+
+    /// What `watch` says about the first task of a stage, if its checkpoint fails without reaching a `todo!`.
+    pub(crate) fn opening(&self, test: &Test) -> String {
+        let file = self.catalog.stage(test.stage()).map_or("", |stage| &stage.file);
+        self.task_with(
+            test,
+            &format!(
+                "Write this task in {file}. To see how its test fails so far:\n      cargo lab test {}",
+                test.id
+            ),
+        )
+    }
+
+    fn task_with(&self, test: &Test, state: &str) -> String {
         let notes = self.notes(test).join("\n");
         let gap = if notes.is_empty() { "" } else { "\n\n" };
         let chapter = self.catalog.stage(test.stage()).map_or("", |stage| &stage.chapter);

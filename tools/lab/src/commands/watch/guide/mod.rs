@@ -16,7 +16,7 @@ use labgrading::{Catalog, Evidence, Stage, Test};
 use labtrace::report::Report;
 
 use crate::kit::tasks::task_order;
-use crate::run::next_step::{Version, Work, choose, task_in_progress, teaches};
+use crate::run::next_step::{Version, Work, choose, is_general, task_in_progress, teaches};
 use crate::run::saved_grades::{Changes, SavedGrade, SavedGrades};
 
 /// What a round of grading has found out about its version of the code.
@@ -44,6 +44,8 @@ struct Shown<'a> {
     grade: SavedGrade,
     report: Option<Report>,
     is_outdated: bool,
+    /// See [`Guide::opens_stage`].
+    is_opening: bool,
 }
 
 /// What has happened since the last save.
@@ -182,7 +184,8 @@ impl<'a> Guide<'a> {
         }
         if let Some(test) = self.test_to_show() {
             let (grade, report) = (self.saved.tests[&test.id].clone(), self.reports[&test.id].clone());
-            self.shown = Some(Shown { test, grade, report, is_outdated: false });
+            self.shown =
+                Some(Shown { test, grade, report, is_outdated: false, is_opening: self.opens_stage(test) });
         }
         // With nothing left to build, no round would clear the error of an earlier version.
         if !self.news.has_failed && self.next_batch().is_empty() {
@@ -213,6 +216,19 @@ impl<'a> Guide<'a> {
         self.is_stage_new = !self.has_been_written(self.stage);
     }
 
+    /// True if `test` fails only because the student has just arrived at its stage. The screen then shows its task instead.
+    fn opens_stage(&self, test: &Test) -> bool {
+        let grade = &self.saved.tests[&test.id];
+        let mut tests = self.catalog.tests_of(test.stage());
+        self.chosen.is_none()
+            && self.has_report(test)
+            && test.task == Some(1)
+            && !is_general(grade)
+            && (grade.is_first_version || self.news.completed.is_some())
+            && !self.saved.is_task_started(self.catalog, test)
+            && tests.all(|other| self.is_in_scope(other))
+    }
+
     fn has_been_written(&self, stage: &Stage) -> bool {
         self.catalog.tests_of(&stage.id).all(|test| self.saved.has_ever_passed(&test.id))
     }
@@ -222,7 +238,7 @@ impl<'a> Guide<'a> {
         if let Some(chosen) = self.chosen {
             return self.result(chosen).map(|_| chosen);
         }
-        let Some(Shown { test, grade: before, report, is_outdated }) = &self.shown else {
+        let Some(Shown { test, grade: before, report, is_outdated, is_opening: false }) = &self.shown else {
             return self.best_test();
         };
         let grade = self.result(test)?;

@@ -149,7 +149,7 @@ fn the_course_leads_from_the_core_to_a_summary() {
         guide.finish(&all);
         taken.push(&*stage.id);
     }
-    assert_eq!(taken.join(" "), "4a 4b 4c 3d 3e 2e 3c");
+    assert_eq!(taken.join(" "), "4a 3d 3e 2e 3c", "lab 4 goes on by itself");
     let text = guide.text();
     assert!(text.starts_with("Every stage is complete. You have finished the course:"), "{text}");
     assert!(text.contains(" points  2A 2B 2C 2D 2E\n") && text.contains("cargo lab experiment"), "{text}");
@@ -235,6 +235,40 @@ fn a_checkpoint_belongs_to_the_task_whose_code_it_tests() {
     assert_eq!(guide.screen().task.and_then(owning_task), Some(6));
     guide.edit(&broken).finish(&broken);
     assert_eq!(guide.screen().regressions[0].id, early.id);
+}
+
+#[test]
+fn a_stage_opens_with_its_task_until_the_next_edit() {
+    let catalog = sample_catalog();
+    let all: Vec<&str> = catalog.tests_of("2c").map(|test| test.id.as_str()).collect();
+    // Nothing calls the `todo!` of 2C, so its tests fail with a report.
+    let finish = |guide: &mut Guide<'_>, code: &Code| {
+        guide.edit(code);
+        while !guide.next_batch().is_empty() {
+            let mut results: Vec<TestResult> = guide.next_batch().iter().map(|test| code.run(test)).collect();
+            for result in &mut results {
+                result.grade.rule = None;
+            }
+            guide.update(&code.version(), Update::Graded(results));
+        }
+        guide.text()
+    };
+    let arrived = code(("2c", 2), &all);
+    let mut guide = Guide::at(&catalog, &code(("2b", 5), &[]));
+    let text = finish(&mut guide, &arrived);
+    assert!(
+        text.starts_with("2B is complete, with") && text.contains("Next: 2c::vote_is_saved, task 1"),
+        "{text}"
+    );
+
+    let mut restarted = Guide::new(&catalog, Vec::new(), BTreeSet::new());
+    restarted.saved = guide.saved.clone();
+    assert!(finish(&mut restarted, &arrived).starts_with("Next: 2c::vote_is_saved"));
+    restarted.choose(catalog.test("2c::vote_is_saved"));
+    assert!(matches!(restarted.screen().body, WatchBody::Report(_)));
+
+    finish(&mut guide, &code(("2c", 3), &all));
+    assert!(matches!(guide.screen().body, WatchBody::Report(_)));
 }
 
 /// Checks that a screen says nothing false about `code`, and keeps nothing old but the body that was shown `before`.

@@ -13,10 +13,10 @@ impl<'a> Guide<'a> {
         let report = self.shown.as_ref().and_then(|shown| Some((shown, shown.report.as_ref()?)));
         let (body, is_outdated, banner) = match (&self.error, report) {
             (Some(error), _) => (WatchBody::Error(error.clone()), !self.news.has_failed, None),
-            (_, Some((shown, report))) => {
+            (_, Some((shown, report))) if !shown.is_opening => {
                 (WatchBody::Report(report.clone()), shown.is_outdated, self.banner(shown.test))
             }
-            (None, None) => (WatchBody::Guidance(self.guidance()), false, None),
+            (None, _) => (WatchBody::Guidance(self.guidance()), false, None),
         };
         let scope = Vec::from_iter(self.catalog.tests.iter().filter(|test| self.is_in_scope(test)));
         let is_regression = |test: &&Test| self.result(test).is_some_and(|grade| grade.is_regression);
@@ -51,7 +51,10 @@ impl<'a> Guide<'a> {
 
     /// The optional stages to offer. While another stage is under way, only those that a completion has just opened.
     fn offers(&self) -> Vec<&'a Stage> {
-        let open = self.work().open_stages().into_iter().filter(|stage| stage.id != self.stage.id);
+        let work = self.work();
+        let next = work.stage().filter(|next| next.lab() == self.stage.lab()).unwrap_or(self.stage);
+        let open =
+            work.open_stages().into_iter().filter(|stage| stage.id != self.stage.id && stage.id != next.id);
         let is_due = |stage: &&Stage| match self.news.completed {
             Some(done) => self.focus().is_none() || builds_on(&stage.id, &done.id),
             None => self.focus().is_none() && self.next_batch().is_empty(),
@@ -103,6 +106,9 @@ impl<'a> Guide<'a> {
             .focus()
             .filter(|_| self.shown.is_some() || self.chosen.is_some() || is_first_run)
         {
+            Some(test) if self.shown.as_ref().is_some_and(|shown| shown.is_opening && !shown.is_outdated) => {
+                work.opening(test)
+            }
             Some(test) if self.result(test).is_none() => work.guidance(test),
             Some(test) if work.blocking_todo(test).is_some() => work.guidance(test) + &self.other_failures(),
             Some(test) if !self.has_report(test) => {
@@ -112,7 +118,15 @@ impl<'a> Guide<'a> {
             _ if is_running => "The tests are running.".into(),
             _ if self.selected.is_empty() && work.stage().is_none() => work.finished(""),
             _ if self.selected.is_empty() => work.after(None, false).describe(""),
-            _ => "The selected tests pass. Press n to continue with the course.".into(),
+            _ => match work.stage().filter(|next| next.lab() == self.stage.lab() && next.id != self.stage.id)
+            {
+                Some(next) => format!(
+                    "Next: {} {}. Press n to continue with the course.",
+                    next.id.to_uppercase(),
+                    next.title
+                ),
+                None => "The selected tests pass. Press n to continue with the course.".into(),
+            },
         };
         (news + &step).trim_start().into()
     }
