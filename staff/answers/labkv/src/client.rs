@@ -3,7 +3,7 @@
 //! The `//@` lines say which task writes what; `tools/lab/src/kit/answers/model.rs` defines them.
 //!
 //! ## 3a.1
-//! The client gives each operation its own ID and a new sequence number. It
+//! A client has one ID, and gives each operation a new sequence number. It
 //! sends that same request to one server after another until one replies Ok,
 //! starting with the last leader. It pauses after each full round.
 //!

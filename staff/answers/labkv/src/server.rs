@@ -9,7 +9,7 @@
 //! ## 3a.3
 //! One thread applies each committed operation to the store, in log order, on
 //! every server. A handler replies only after the entry at its index has been
-//! applied.
+//! applied, which can happen even before `start` returns.
 //!
 //! Not safe yet: another leader's entry may take that index, and a retry is
 //! applied twice. Tasks 4 and 5 fix that.
@@ -25,7 +25,7 @@
 //! A retry can be in the log twice, but must take effect once. So each server
 //! remembers each client's last sequence number, and skips any operation that is
 //! not newer. It decides that when it applies the entry, so that all servers
-//! agree.
+//! agree, and it still wakes the handler of a skipped entry.
 //!
 //! ## 3b.1
 //! After applying an entry, each server checks whether the log has reached its

@@ -121,6 +121,13 @@ pub(super) fn next(
         (None, Some(_)) => {
             format!("Start with the report, and step through the run:\n  cargo lab play {id}\n")
         }
+        (None, None)
+            if matches!((request, interface), (Request::Task(_), Interface::Watch))
+                && !test.is_checkpoint
+                && last.is_open(id) =>
+        {
+            format!("{id} belongs to no single task. For hints on its failure, press h.\n")
+        }
         (None, None) if test.is_checkpoint => format!("{id} has no hints.\n"),
         (None, None) => format!("{id} needs the whole stage, and has no hints of its own.\n"),
     };

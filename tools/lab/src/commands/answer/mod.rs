@@ -111,6 +111,14 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> 
         }
     };
     put(text);
+    if arguments.stage.is_none()
+        && let Some(writing) = task_in_progress(catalog, &saved, &stage).and_then(owning_task)
+        && Some(writing) != number
+    {
+        terminal::say(format_args!(
+            "\nThat is the task of the failing test. For task {writing}, which you are writing:\n  cargo lab answer {stage} {writing}"
+        ));
+    }
     Ok(())
 }
 
