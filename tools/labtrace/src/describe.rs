@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::event::{EventKind, Payload, WITHOUT_SNAPSHOT};
 use crate::groups::PLAIN;
 use crate::outline::{Entries, Outline};
+use crate::shorten::abridged;
 use crate::trace::Trace;
 
 /// The length at which a line is truncated. The trace has the full text.
@@ -36,16 +37,11 @@ impl Line {
 
 /// Appends `end` to a line, truncating the line if the result would be too long.
 pub fn cut(line: String, end: &str) -> String {
-    cut_to(line, end, LINE_MAX)
+    cut_to(&line, end, LINE_MAX)
 }
 
-pub(crate) fn cut_to(line: String, end: &str, limit: usize) -> String {
-    let room = limit.saturating_sub(end.len());
-    if line.chars().count() <= room {
-        return line + end;
-    }
-    let kept: String = line.chars().take(room.saturating_sub(2)).collect();
-    format!("{kept}..{end}")
+pub(crate) fn cut_to(line: &str, end: &str, limit: usize) -> String {
+    abridged(line, limit.saturating_sub(end.len())) + end
 }
 
 /// Formats a time in seconds, as in traces.

@@ -23,6 +23,7 @@
 //! meaning  write_text              what a field stands for, and how its changes read
 //! variables  execution  steps      the changes to watched variables; the threads' waits, statements and values
 //! event  outline  setup            the events, and what was unusual about the run
+//! shorten                          how a long value is cut
 //! ```
 
 #[doc(hidden)]
@@ -49,6 +50,7 @@ mod row;
 mod server_state;
 mod setup;
 mod shards;
+mod shorten;
 #[doc(hidden)]
 pub mod steps;
 #[cfg(test)]

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::write_text::{abridged, summarize};
+pub use crate::shorten::{abridged, is_balanced};
+pub use crate::write_text::summarize;
 
 /// The owner of a Raft server's variables.
 pub const RAFT: &str = "raft";

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::shorten::{abridged, distinct};
 use crate::variables::{LIST, Splice, Write};
 
 impl Write {
@@ -95,7 +96,7 @@ pub fn summarize(writes: &[Write], width: usize) -> String {
     }
     if first.key.is_none() && first.new.as_deref() == Some(LIST) {
         let elements = Vec::from_iter(writes[1..].iter().filter_map(|write| write.new.as_deref()));
-        return format!("{name} = [{}]", abridged(&elements.join(", "), width));
+        return format!("{name} = {}", abridged(&format!("[{}]", elements.join(", ")), width + 2));
     }
     match writes.len() - 1 - usize::from(first.key.is_none()) {
         0 => last.describe(width),
@@ -135,46 +136,9 @@ impl Splice {
 
 /// `old -> new`, abridged so that the difference remains.
 fn arrow(old: &str, new: &str, width: usize) -> String {
-    let same = old.chars().zip(new.chars()).take_while(|(old, new)| old == new).count();
-    let excerpt = |text: &str| {
-        format!("..{}..", String::from_iter(text.chars().skip(same.saturating_sub(width / 2)).take(width)))
-    };
-    match [old, new].map(|text| abridged(text, width)) {
+    if old == new {
         // Only its length was recorded, or its start and its end.
-        [_, short] if old == new => format!("changed within {short}"),
-        [before, after] if before == after => format!("{} -> {}", excerpt(old), excerpt(new)),
-        [before, after] => format!("{before} -> {after}"),
+        return format!("changed within {}", abridged(new, width));
     }
-}
-
-/// Only the numeric fields of a struct, such as `{ term: 1, index: 4, .. }`, if it has any.
-fn numbers_of(text: &str) -> Option<String> {
-    let body = text.strip_suffix(" }")?.split_once("{ ")?.1;
-    let (mut numbers, mut depth, mut is_quoted) = (Vec::new(), 0_i32, false);
-    for piece in body.split(", ") {
-        if depth == 0
-            && !is_quoted
-            && piece.split_once(": ").is_some_and(|(_, value)| value.parse::<i64>().is_ok())
-        {
-            numbers.push(piece);
-        }
-        is_quoted ^= (piece.matches('"').count() - piece.matches("\\\"").count()) % 2 == 1;
-        depth +=
-            piece.matches(['{', '(', '[']).count() as i32 - piece.matches(['}', ')', ']']).count() as i32;
-    }
-    (!numbers.is_empty()).then(|| format!("{{ {}, .. }}", numbers.join(", ")))
-}
-
-/// Shortens `text` to about `width` characters on one line, keeping a struct's numbers, or else the start and the end.
-pub fn abridged(text: &str, width: usize) -> String {
-    let (count, head) = (text.chars().count(), width / 3);
-    if count <= width {
-        return text.replace(char::is_control, " ");
-    }
-    if let Some(numbers) = numbers_of(text).filter(|numbers| numbers.len() <= 2 * width) {
-        return numbers;
-    }
-    let start = text.char_indices().nth(head).map_or(0, |(at, _)| at);
-    let end = text.char_indices().nth_back(width.saturating_sub(head + 3)).map_or(0, |(at, _)| at);
-    format!("{}..{}", &text[..start], &text[end..]).replace(char::is_control, " ")
+    distinct([old, new], width).join(" -> ")
 }

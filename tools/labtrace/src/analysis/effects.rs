@@ -8,11 +8,12 @@ use super::calls::Steps;
 use super::evidence::for_input;
 use super::positions::{Position, includes, step, step_before, step_of_event, step_of_update};
 use super::threads::span;
-use crate::describe::{cut_to, seconds};
+use crate::describe::seconds;
 use crate::event::{Direction, EventKind, Message};
 use crate::execution::{Statement, WaitKind, function_at, split};
 use crate::meaning::Subject;
 use crate::memory::Memories;
+use crate::shorten::abridged;
 use crate::steps::Step;
 use crate::trace::Trace;
 use crate::variables::{Field, Update, Write, summarize};
@@ -96,7 +97,7 @@ fn changes<'a>(memories: &Memories, update: &'a Update) -> impl Iterator<Item = 
 
 /// The request that is sent at index `send`, with its outcome if that precedes index `known`.
 fn request(trace: &Trace, send: usize, message: &Message, known: usize) -> Effect {
-    let (to, text) = (&trace.names[message.to], |event| cut_to(trace.line(event).what, "", MESSAGE_WIDTH));
+    let (to, text) = (&trace.names[message.to], |event| abridged(&trace.line(event).what, MESSAGE_WIDTH));
     let is_own = |sent: usize| trace.events[sent].message().is_some_and(|other| other.call == message.call);
     let outcome = trace.events[send..known].iter().find_map(|event| match event.deed {
         EventKind::Received { sent } if sent != send && is_own(sent) => {

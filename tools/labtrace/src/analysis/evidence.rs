@@ -22,11 +22,12 @@ use super::positions::{Position, end_of, step, step_at, step_of_event, steps_of}
 use super::question::{Question, Symptom};
 use super::threads::{Obstacle, exited_thread, obstacle, thread_name};
 use super::writes::{decrease, last_write};
-use crate::describe::{cut_to, seconds};
+use crate::describe::seconds;
 use crate::event::{Direction, EventKind, Payload};
 use crate::execution::{Activation, MethodCall, Rejected, Wait, WaitKind, function_at, split};
 use crate::meaning::Subject;
 use crate::outline::Outline;
+use crate::shorten::abridged;
 use crate::steps::TRIGGERS_MAX;
 use crate::trace::Trace;
 
@@ -133,7 +134,7 @@ fn method_call(trace: &Trace, call: &MethodCall) -> Option<Evidence> {
     let time = if from == to { format!("at {to}") } else { format!("from {from} to {to}") };
     let title = format!("of `{method}`, as it ran on {} {time}", trace.names[*node]);
     let result =
-        call.result.clone().map(|result| format!("`{method}` returns {}", cut_to(result, "", RESULT_WIDTH)));
+        call.result.as_ref().map(|result| format!("`{method}` returns {}", abridged(result, RESULT_WIDTH)));
     Some(Evidence { result, ..Evidence::up_to(title, end_of(trace, call.activation?)?) })
 }
 
@@ -274,7 +275,7 @@ fn handling(trace: &Trace, input: usize) -> Option<Evidence> {
             .is_some_and(|message| message.way == Direction::Reply { to: Some(input) })
     };
     if let Some(reply) = (input..trace.events.len()).find(is_reply) {
-        let result = Some(format!("replies \"{}\"", cut_to(trace.line(reply).what, "", RESULT_WIDTH)));
+        let result = Some(format!("replies \"{}\"", abridged(&trace.line(reply).what, RESULT_WIDTH)));
         let end = result_sender(trace, reply).or_else(|| end_of_handler(trace, reply))?;
         return Some(Evidence { result, ..Evidence::up_to(title, end) });
     }

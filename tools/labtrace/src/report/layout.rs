@@ -199,8 +199,8 @@ impl Page {
 
     /// A row whose text is truncated, apart from its `end`, if it is very long.
     fn limited_row(&mut self, start: &str, text: &str, end: &str) {
-        let limit = LINE_MAX.max(self.room()).saturating_sub(display_width(start));
-        self.row(start, &cut_to(text.into(), end, limit), display_width(start));
+        let limit = LINE_MAX.saturating_sub(display_width(start));
+        self.row(start, &cut_to(text, end, limit), display_width(start));
     }
 
     fn section(&mut self, Section { kind, title, rows }: &Section) {

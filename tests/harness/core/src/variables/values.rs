@@ -10,12 +10,13 @@ use std::panic::{self, AssertUnwindSafe};
 use std::sync::Arc;
 
 use labrpc::watching::Value;
+use labtrace::variables::abridged;
 use parking_lot::Mutex;
 
 use super::Budget;
 use crate::abbreviation::abbreviated;
 
-/// The number of characters after which a value is truncated.
+/// The number of characters to which a value is abridged.
 const LENGTH_MAX: usize = 160;
 
 /// The same before padding is abbreviated. A request with a long key fits.
@@ -80,15 +81,11 @@ impl ValueFormatter {
         *self.inspection.suspect.lock() = None;
         Some(match (result, text.length > RAW_LENGTH_MAX) {
             // The length of a repetition that was cut short is unknown.
-            (_, true) => truncated(&text.text),
-            (Ok(Ok(())), false) => truncated(&abbreviated(&text.text)),
+            (_, true) => abridged(&text.text, LENGTH_MAX).into(),
+            (Ok(Ok(())), false) => abridged(&abbreviated(&text.text), LENGTH_MAX).into(),
             _ => UNFORMATTABLE.into(),
         })
     }
-}
-
-fn truncated(text: &str) -> Arc<str> {
-    text.char_indices().nth(LENGTH_MAX).map_or(text.into(), |(end, _)| format!("{}..", &text[..end]).into())
 }
 
 /// A buffer that fails after [`RAW_LENGTH_MAX`] characters, which ends even a `Debug` that would print forever.

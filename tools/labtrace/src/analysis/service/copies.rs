@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::lineage::Link;
 use super::replicas::{Input, Replicas};
 use crate::report::{Detail, Level, Section, SectionKind};
+use crate::shorten::distinct;
 use crate::variables::{Field, abridged};
 
 const FIELDS_MAX: usize = 2;
@@ -60,11 +61,12 @@ pub(super) fn section(
     let firsts = Vec::from_iter(differences.iter().filter(|difference| fields.insert(difference.field)));
     let row = |(number, Difference { field, key, source, copy }): (usize, &Difference<'_>)| {
         let key = key.map(|key| format!("[{}]", abridged(key, VALUE_WIDTH))).unwrap_or_default();
-        let [source, copy] = [source, copy].map(|text| match text {
-            None => "missing".into(),
-            Some("") => "present".into(),
-            Some(text) => abridged(text, VALUE_WIDTH),
+        let sides = [source, copy].map(|text| match *text {
+            None => "missing",
+            Some("") => "present",
+            Some(text) => text,
         });
+        let [source, copy] = distinct(sides, VALUE_WIDTH);
         let mut text = format!("{}{key}: {source} -> {copy}", field.name);
         let more = differences.iter().filter(|other| other.field == *field).count() - 1;
         text.extend((more > 0).then(|| format!(", and {more} more")));
