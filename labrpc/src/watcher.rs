@@ -104,6 +104,8 @@ pub struct Function {
     pub first_line: usize,
     pub last_line: usize,
     pub returns_value: bool,
+    /// True for a destructor or a dereference, which runs without a call in the source.
+    pub is_implicit: bool,
     /// In source order; never empty.
     pub statements: &'static [Statement],
     pub sites: &'static [Site],
@@ -122,6 +124,48 @@ pub struct Statement {
     pub last_write_line: usize,
     /// The fields that it assigns, lends mutably, or modifies through a method of std's collections.
     pub writes: &'static [&'static str],
+    /// What reports need in order to show it.
+    pub syntax: Syntax,
+}
+
+/// The form of a statement. A trace copies it into `labtrace`'s type of the same name, which explains the fields.
+#[derive(Debug)]
+#[allow(missing_docs)]
+pub struct Syntax {
+    pub kind: StatementKind,
+    pub span: [usize; 4],
+    pub subject: [usize; 4],
+    pub blocks: &'static [[usize; 4]],
+    pub binds: &'static [&'static str],
+    pub uses: &'static [&'static str],
+    pub reads: &'static [Read],
+}
+
+/// See [`Syntax`].
+#[derive(Clone, Copy, Debug)]
+#[allow(missing_docs)]
+pub enum StatementKind {
+    Other,
+    Routine,
+    Exit,
+    Variable,
+    Refutable,
+}
+
+/// A place in a server's state that a statement reads.
+#[derive(Debug)]
+#[allow(missing_docs)]
+pub struct Read {
+    pub part: Option<[usize; 4]>,
+    pub path: &'static [Segment],
+}
+
+/// A step on the path of a [`Read`].
+#[derive(Clone, Copy, Debug)]
+#[allow(missing_docs)]
+pub enum Segment {
+    Field(&'static str),
+    Key([usize; 4]),
 }
 
 /// An expression or a binding whose value is recorded.
@@ -147,6 +191,10 @@ pub enum SiteKind {
     Condition,
     /// One side of a comparison.
     Operand,
+    /// The pattern of an arm, which has a value only if that arm was taken.
+    Arm,
+    /// The key of an element of the state.
+    Key,
 }
 
 /// A log inside a watched value.

@@ -2,12 +2,15 @@
 //!
 //! Each function gets a static table of its statements and values (`table.rs`), and calls to `labrpc::watching` that
 //! refer to this table. `probes.rs` inserts those for calls and statements, and `values.rs` those for values.
+//! `syntax.rs` describes each statement, so that reports need not parse source text.
 //!
 //! Rewritten code can have worse diagnostics, and in rare cases does not compile. A lab's build script therefore turns
 //! the attribute off unless `cargo lab` asks for it, and `cargo lab` falls back to the plain code.
 
 mod bindings;
+mod places;
 mod probes;
+mod syntax;
 mod table;
 mod values;
 mod writes;
@@ -18,6 +21,9 @@ use syn::{ImplItem, Item, TraitItem};
 
 /// If this variable is set while a crate compiles, the attribute does nothing.
 const UNTRACED: &str = "LABRPC_UNTRACED";
+
+/// The traits whose methods run without a call in the source.
+const IMPLICIT_TRAITS: [&str; 3] = ["Drop", "Deref", "DerefMut"];
 
 /// Lets reports and the debugger show the calls, statements and values of a function, or of all functions in an `impl`
 /// block, a trait or an inline module.
@@ -38,11 +44,14 @@ pub fn traced(_: TokenStream, input: TokenStream) -> TokenStream {
 
 fn instrument(item: &mut Item) {
     match item {
-        Item::Fn(function) => probes::insert(&function.sig, &mut function.block),
+        Item::Fn(function) => probes::insert(&function.sig, &mut function.block, false),
         Item::Impl(block) => {
+            let name = block.trait_.as_ref().and_then(|(path, _)| path.segments.last());
+            let is_implicit =
+                name.is_some_and(|name| IMPLICIT_TRAITS.iter().any(|known| name.ident == known));
             for item in &mut block.items {
                 if let ImplItem::Fn(function) = item {
-                    probes::insert(&function.sig, &mut function.block);
+                    probes::insert(&function.sig, &mut function.block, is_implicit);
                 }
             }
         }
@@ -51,7 +60,7 @@ fn instrument(item: &mut Item) {
                 if let TraitItem::Fn(function) = item
                     && let Some(body) = &mut function.default
                 {
-                    probes::insert(&function.sig, body);
+                    probes::insert(&function.sig, body, false);
                 }
             }
         }

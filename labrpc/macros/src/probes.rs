@@ -5,10 +5,12 @@ use std::mem;
 use quote::{ToTokens, quote, quote_spanned};
 use syn::visit_mut::{self, VisitMut};
 use syn::{
-    Attribute, Block, Expr, ExprClosure, ExprIf, ExprMatch, ExprWhile, GenericArgument, Item, Local, Pat,
-    Signature, Stmt, Type, parse_quote, parse_quote_spanned,
+    Arm, Attribute, BinOp, Block, Expr, ExprClosure, ExprIf, ExprMatch, ExprWhile, GenericArgument, Item,
+    Local, Pat, Signature, Stmt, Type, parse_quote, parse_quote_spanned,
 };
 
+use crate::places::Places;
+use crate::syntax::Syntax;
 use crate::table::{Extent, SiteKind, Statement, Table};
 use crate::values::{is_comparison, is_logical};
 use crate::writes::Aliases;
@@ -21,19 +23,22 @@ pub(crate) struct Probes {
     /// True inside a closure that has no stack frame of its own, and so no probes.
     pub(crate) is_muted: bool,
     aliases: Aliases,
+    pub(crate) places: Places,
 }
 
-pub(crate) fn insert(signature: &Signature, body: &mut Block) {
+pub(crate) fn insert(signature: &Signature, body: &mut Block, is_implicit: bool) {
     let is_traced = matches!(body.stmts.first(), Some(Stmt::Item(Item::Use(import))) if import.to_token_stream().to_string().contains("WithoutDebug"));
     if signature.constness.is_some() || signature.asyncness.is_some() || is_traced {
         return;
     }
-    let mut probes = Probes::default();
+    let mut probes = Probes { places: Places::of(signature), ..Probes::default() };
     let arguments = probes.arguments(signature, &body.stmts);
     probes.visit_block_mut(body);
     if !probes.table.statements.is_empty() {
-        body.stmts
-            .splice(0..0, [probes.table.to_item(signature, body), enter(0)].into_iter().chain(arguments));
+        body.stmts.splice(
+            0..0,
+            [probes.table.to_item(signature, body, is_implicit), enter(0)].into_iter().chain(arguments),
+        );
     }
 }
 
@@ -50,6 +55,17 @@ fn probe(index: usize, extent: Extent) -> Expr {
 
 fn has_blocks(expr: &Expr) -> bool {
     matches!(expr, Expr::If(_) | Expr::Match(_) | Expr::Loop(_) | Expr::While(_) | Expr::ForLoop(_))
+}
+
+/// A closure gets a frame unless it is one simple expression. A thread is then named after the function that it calls.
+pub(crate) fn has_frame(closure: &ExprClosure) -> bool {
+    closure.asyncness.is_none()
+        && match &*closure.body {
+            Expr::Block(body) => {
+                !matches!(body.block.stmts[..], [] | [Stmt::Expr(Expr::Call(_) | Expr::MethodCall(_), _)])
+            }
+            body => has_blocks(body),
+        }
 }
 
 /// True for a place expression. Wrapping it would move a `&mut` that is otherwise reborrowed.
@@ -75,7 +91,12 @@ fn patterns_in(condition: &Expr) -> Vec<Pat> {
 
 impl Probes {
     /// Adds a statement to the table, calls `visit` inside it, and returns its probe.
-    fn statement(&mut self, extent: Option<Extent>, visit: impl FnOnce(&mut Self)) -> Option<Expr> {
+    fn statement(
+        &mut self,
+        extent: Option<Extent>,
+        syntax: Syntax,
+        visit: impl FnOnce(&mut Self),
+    ) -> Option<Expr> {
         let extent = extent?;
         if self.is_muted {
             visit(self);
@@ -88,6 +109,7 @@ impl Probes {
             nested: 0,
             last_write_line: line,
             writes: Vec::new(),
+            syntax,
         });
         let outer = self.current.replace(index);
         visit(self);
@@ -169,37 +191,61 @@ impl Probes {
 
     fn arms(&mut self, choice: &mut ExprMatch) {
         self.visit_expr_mut(&mut choice.expr);
-        for arm in choice.arms.iter_mut().filter(|arm| arm.attrs.is_empty()) {
-            self.aliases.bind(&arm.pat, &choice.expr);
-            if let Pat::Guard(guarded) = &mut arm.pat {
-                self.visit_expr_mut(&mut guarded.guard);
+        for mut arm in mem::take(&mut choice.arms) {
+            if arm.attrs.is_empty() {
+                self.aliases.bind(&arm.pat, &choice.expr);
+                choice.arms.extend(self.arm(&mut arm));
             }
-            match (Extent::of(&arm.body), &mut *arm.body) {
-                (_, Expr::Block(body)) => {
-                    self.block_with(SiteKind::Local, std::slice::from_ref(&arm.pat), &mut body.block)
-                }
-                (Some(extent), body) if !is_place(body) => {
-                    if let Some(probe) = self.statement(Some(extent), |probes| probes.visit_expr_mut(body)) {
-                        // Unlike a block, an arm keeps the expression's temporaries exactly as long as before.
-                        let arms = quote_spanned!(extent.last.end().into()=> { () => #body });
-                        *body =
-                            Expr::Verbatim(quote_spanned!(extent.first.start().into()=> match #probe #arms));
-                    }
-                }
-                (_, body) => self.visit_expr_mut(body),
-            }
+            choice.arms.push(arm);
         }
     }
 
-    /// A closure gets a frame unless it is one simple expression. A thread is then named after the function that it calls.
-    fn closure(&mut self, closure: &mut ExprClosure) {
-        let has_frame = closure.asyncness.is_none()
-            && match &*closure.body {
-                Expr::Block(body) => {
-                    !matches!(body.block.stmts[..], [] | [Stmt::Expr(Expr::Call(_) | Expr::MethodCall(_), _)])
+    /// Visits an arm, and records when it is taken. That may need another arm just before it, which is returned.
+    fn arm(&mut self, arm: &mut Arm) -> Option<Arm> {
+        let taken = self.arm_taken(&arm.pat);
+        if let Pat::Guard(guarded) = &mut arm.pat {
+            self.visit_expr_mut(&mut guarded.guard);
+        }
+        match (Extent::of(&arm.body), &mut *arm.body) {
+            (_, Expr::Block(body)) => {
+                self.block_with(SiteKind::Local, std::slice::from_ref(&arm.pat), &mut body.block);
+                body.block.stmts.insert(0, Stmt::Expr(taken?, Some(Default::default())));
+            }
+            (Some(extent), body) if !is_place(body) => {
+                let syntax = Syntax::of_expression(body, &mut self.places);
+                let probe = self.statement(Some(extent), syntax, |probes| probes.visit_expr_mut(body))?;
+                // Unlike a block, an arm keeps the expression's temporaries exactly as long as before.
+                let arms = quote_spanned!(extent.last.end().into()=> { () => #body });
+                let probes = quote!({ #taken; #probe });
+                *body = Expr::Verbatim(quote_spanned!(extent.first.start().into()=> match #probes #arms));
+            }
+            // A place cannot be wrapped, so a guard records it. On the arm itself, a new guard would make the `match` incomplete.
+            (_, body) => {
+                self.visit_expr_mut(body);
+                let taken = taken?;
+                match &mut arm.pat {
+                    Pat::Guard(guarded) => {
+                        let guard = &guarded.guard;
+                        *guarded.guard = Expr::Verbatim(match &**guard {
+                            Expr::Binary(either) if matches!(either.op, BinOp::Or(_)) => {
+                                quote!((#guard) && #taken)
+                            }
+                            _ => quote!(#guard && #taken),
+                        });
+                    }
+                    pattern => {
+                        return Some(
+                            parse_quote!(#[allow(warnings, unused)] #pattern if !#taken => ::core::unreachable!(),),
+                        );
+                    }
                 }
-                body => has_blocks(body),
-            };
+            }
+        }
+        None
+    }
+
+    fn closure(&mut self, closure: &mut ExprClosure) {
+        let has_frame = has_frame(closure);
         let (outer, first) = (mem::replace(&mut self.is_muted, !has_frame), self.table.statements.len());
         if let (
             true,
@@ -247,7 +293,13 @@ impl Probes {
                 self.aliases.bind(&test.pat, &test.expr);
                 self.visit_expr_mut(&mut test.expr);
             }
-            _ => visit_mut::visit_expr_mut(self, expr),
+            _ => {
+                let is_in_state = !self.is_muted && self.places.path(expr).is_some();
+                visit_mut::visit_expr_mut(self, expr);
+                if is_in_state {
+                    self.key(expr);
+                }
+            }
         }
     }
 }
@@ -258,7 +310,8 @@ impl VisitMut for Probes {
         while !rest.is_empty() {
             let (mut statement, mut taps) = (rest.remove(0), Vec::new());
             let extent = Extent::of(&statement).filter(|_| !matches!(statement, Stmt::Item(_)));
-            let probe = self.statement(extent, |probes| match &mut statement {
+            let syntax = Syntax::of_statement(&statement, &mut self.places);
+            let probe = self.statement(extent, syntax, |probes| match &mut statement {
                 Stmt::Local(local) => taps = probes.local(local, &rest),
                 // A tap would silence the warning about `a == b;`.
                 Stmt::Expr(expr, Some(_)) => probes.descend(expr),

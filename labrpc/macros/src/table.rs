@@ -4,6 +4,15 @@ use proc_macro::{Span, TokenStream, TokenTree};
 use quote::{ToTokens, format_ident, quote};
 use syn::{Block, Item, ReturnType, Signature, Stmt};
 
+use crate::syntax::Syntax;
+
+/// The line and the column at which some code begins, and those after its end.
+pub(crate) type Range = [usize; 4];
+
+pub(crate) fn range_of(code: &impl ToTokens) -> Option<Range> {
+    Extent::of(code).map(Extent::range)
+}
+
 #[derive(Default)]
 pub(crate) struct Table {
     pub(crate) statements: Vec<Statement>,
@@ -16,6 +25,7 @@ pub(crate) struct Statement {
     pub(crate) nested: usize,
     pub(crate) last_write_line: usize,
     pub(crate) writes: Vec<String>,
+    pub(crate) syntax: Syntax,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -24,6 +34,8 @@ pub(crate) enum SiteKind {
     Local,
     Condition,
     Operand,
+    Arm,
+    Key,
 }
 
 struct Site {
@@ -50,6 +62,12 @@ impl Extent {
         Some(Extent { first: first.span(), last: tokens.last().unwrap_or(first).span() })
     }
 
+    pub(crate) fn range(self) -> Range {
+        let start = self.first.start();
+        let end = self.last.end();
+        [start.line(), start.column(), end.line(), end.column()]
+    }
+
     pub(crate) fn end_line(self) -> usize {
         self.last.end().line()
     }
@@ -69,13 +87,13 @@ impl Table {
     }
 
     /// The definition of `__TRACED`.
-    pub(crate) fn to_item(&self, signature: &Signature, body: &Block) -> Stmt {
-        let statements = self.statements.iter().map(|Statement { line, end_line, nested, last_write_line, writes }| {
-            quote!(Statement { line: #line, end_line: #end_line, nested: #nested, last_write_line: #last_write_line, writes: &[#(#writes),*] })
+    pub(crate) fn to_item(&self, signature: &Signature, body: &Block, is_implicit: bool) -> Stmt {
+        let statements = self.statements.iter().map(|Statement { line, end_line, nested, last_write_line, writes, syntax }| {
+            quote!(Statement { line: #line, end_line: #end_line, nested: #nested, last_write_line: #last_write_line, writes: &[#(#writes),*], syntax: #syntax })
         });
         let sites = self.sites.iter().map(|Site { kind, name, statement, extent }| {
-            let (kind, start, end) = (format_ident!("{kind:?}"), extent.first.start(), extent.last.end());
-            let span = [start.line(), start.column(), end.line(), end.column()];
+            let kind = format_ident!("{kind:?}");
+            let span = extent.range();
             quote!(Site { kind: SiteKind::#kind, name: #name, statement: #statement, span: [#(#span),*] })
         });
         let (name, returns_value) =
@@ -87,10 +105,10 @@ impl Table {
             use ::labrpc::watching::WithoutDebug as _;
             #[allow(unused_imports)]
             static __TRACED: ::labrpc::watching::Function = {
-                use ::labrpc::watching::{Function, Site, SiteKind, Statement};
+                use ::labrpc::watching::{Function, Read, Segment, Site, SiteKind, Statement, StatementKind, Syntax};
                 Function {
                     name: #name, file: ::core::file!(), first_line: #first_line, last_line: #last_line, returns_value: #returns_value,
-                    statements: &[#(#statements),*], sites: &[#(#sites),*],
+                    is_implicit: #is_implicit, statements: &[#(#statements),*], sites: &[#(#sites),*],
                 }
             };
         }))

@@ -11,7 +11,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::describe::Line;
-use crate::steps::{Panic, Site, Steps};
+use crate::steps::{Panic, Site, Steps, Syntax};
 
 /// `path:line` in the student's code.
 pub type Location = Arc<str>;
@@ -146,6 +146,7 @@ pub struct Statement {
     pub nested: Range<usize>,
     /// True if it writes a field, whether or not that is watched.
     pub is_write: bool,
+    pub syntax: Syntax,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -155,6 +156,9 @@ pub struct Function {
     pub lines: RangeInclusive<usize>,
     #[serde(skip)]
     pub returns_value: bool,
+    /// True for a destructor or a dereference, such as those of a guard.
+    #[serde(skip)]
+    pub is_implicit: bool,
 }
 
 /// The state of the thread on which an event occurred.

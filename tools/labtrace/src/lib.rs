@@ -23,7 +23,7 @@
 //! meaning  write_text              what a field stands for, and how its changes read
 //! variables  execution  steps      the changes to watched variables; the threads' waits, statements and values
 //! event  outline  setup            the events, and what was unusual about the run
-//! shorten                          how a long value is cut
+//! shorten  syntax                  how a long value is cut; the form of a statement
 //! ```
 
 #[doc(hidden)]
@@ -53,6 +53,8 @@ mod shards;
 mod shorten;
 #[doc(hidden)]
 pub mod steps;
+#[doc(hidden)]
+mod syntax;
 #[cfg(test)]
 mod tests;
 mod trace;

@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::syntax::{Read, Segment, Span, StatementKind, Syntax};
+
 /// An activation keeps at most this many steps: the first and the last.
 pub const STEPS_MAX: usize = 2_000;
 
@@ -32,6 +34,10 @@ pub enum SiteKind {
     Condition,
     /// One side of a comparison.
     Operand,
+    /// The pattern of an arm, which has a value only if that arm was taken.
+    Arm,
+    /// The key of an element of the state.
+    Key,
 }
 
 /// The index of a site, and the `Debug` text of its value.

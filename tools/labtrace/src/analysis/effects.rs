@@ -1,14 +1,12 @@
-//! What the steps of a call did besides computing values, and who had written the state that they found.
+//! What the steps of a call did besides computing values.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::calls::Steps;
-use super::evidence::for_input;
 use super::positions::{Position, includes, step, step_before, step_of_event, step_of_update};
 use super::threads::span;
-use crate::describe::seconds;
 use crate::event::{Direction, EventKind, Message};
 use crate::execution::{Statement, WaitKind, function_at, split};
 use crate::meaning::Subject;
@@ -19,13 +17,13 @@ use crate::trace::Trace;
 use crate::variables::{Field, Update, Write, summarize};
 
 /// The width to which a changed value is abridged.
-const VALUE_WIDTH: usize = 24;
+pub(super) const VALUE_WIDTH: usize = 32;
 
 /// The width to which a request or a reply is cut.
-const MESSAGE_WIDTH: usize = 34;
+const MESSAGE_WIDTH: usize = 40;
 
-pub(super) enum Effect {
-    Change(Subject, String),
+pub(super) enum Effect<'a> {
+    Change(&'a Field, String),
     /// A request to a service, with its reply.
     Request(String),
     /// Another request, a save, or a wait that timed out.
@@ -33,7 +31,7 @@ pub(super) enum Effect {
 }
 
 /// The effects of some steps of one thread, as far as they were known at time `end`.
-pub(super) fn of(trace: &Trace, steps: &Steps<'_>, end: Duration) -> Vec<(Position, Effect)> {
+pub(super) fn of<'a>(trace: &'a Trace, steps: &Steps<'_>, end: Duration) -> Vec<(Position, Effect<'a>)> {
     let (execution, memories, mut effects) = (&trace.execution, Memories::new(trace), Vec::new());
     let activations = BTreeSet::from_iter(steps.iter().map(|(at, _)| Some(at.activation)));
     for update in
@@ -42,8 +40,8 @@ pub(super) fn of(trace: &Trace, steps: &Steps<'_>, end: Duration) -> Vec<(Positi
         let Some(at) = step_of_update(trace, update) else { continue };
         let doubt = other_lines(trace, update, step(trace, at));
         effects.extend(
-            changes(&memories, update).map(|(subject, writes)| {
-                (at, Effect::Change(subject, summarize(writes, VALUE_WIDTH) + &doubt))
+            changes(&memories, update).map(|writes| {
+                (at, Effect::Change(&writes[0].field, summarize(writes, VALUE_WIDTH) + &doubt))
             }),
         );
     }
@@ -88,15 +86,14 @@ pub(super) fn of(trace: &Trace, steps: &Steps<'_>, end: Duration) -> Vec<(Positi
 }
 
 /// The writes of an update, by field, without those to copies of other fields.
-fn changes<'a>(memories: &Memories, update: &'a Update) -> impl Iterator<Item = (Subject, &'a [Write])> {
-    let fields = update
-        .by_field()
-        .map(|writes| (writes[0].field.subject(memories.interprets(&writes[0].field)), writes));
-    fields.filter(|(subject, _)| *subject != Subject::Bookkeeping)
+fn changes<'a>(memories: &Memories, update: &'a Update) -> impl Iterator<Item = &'a [Write]> {
+    update.by_field().filter(|writes| {
+        writes[0].field.subject(memories.interprets(&writes[0].field)) != Subject::Bookkeeping
+    })
 }
 
 /// The request that is sent at index `send`, with its outcome if that precedes index `known`.
-fn request(trace: &Trace, send: usize, message: &Message, known: usize) -> Effect {
+fn request(trace: &Trace, send: usize, message: &Message, known: usize) -> Effect<'static> {
     let (to, text) = (&trace.names[message.to], |event| abridged(&trace.line(event).what, MESSAGE_WIDTH));
     let is_own = |sent: usize| trace.events[sent].message().is_some_and(|other| other.call == message.call);
     let outcome = trace.events[send..known].iter().find_map(|event| match event.deed {
@@ -124,37 +121,4 @@ fn other_lines(trace: &Trace, update: &Update, step: &Step) -> String {
     };
     let lines = update.statements.iter().filter(is_rival).filter_map(|line| Some(split(line)?.1));
     lines.map(|line| format!(" (or at line {line})")).take(2).collect()
-}
-
-/// For each watched field whose last write before the step `at` is not among these `steps`: its name, and that write.
-pub(super) fn writers(trace: &Trace, steps: &Steps<'_>, at: Position) -> Vec<(String, String)> {
-    let (execution, tested) = (&trace.execution, step(trace, at));
-    let node = execution.activation(Some(at.activation)).map(|one| execution.threads[one.thread].node);
-    let is_rafts = execution.is_rafts(&execution.statements[tested.statement].line);
-    let is_own = |update: &Update| steps.iter().any(|(own, _)| Some(own.activation) == update.activation);
-    // Each shard has fields of the same names.
-    let mut shards = trace
-        .updates
-        .iter()
-        .filter(|update| update.activation == Some(at.activation))
-        .flat_map(|update| &update.writes);
-    let shard = shards.find_map(|write| write.field.shard()).or(trace.failed_shard);
-    let is_meant = |field: &Field| {
-        field.is_rafts() == is_rafts && field.shard().zip(shard).is_none_or(|(own, shard)| own == shard)
-    };
-    let (memories, mut last) = (Memories::new(trace), BTreeMap::new());
-    for update in trace.updates.iter().filter(|update| Some(update.node) == node && update.at <= tested.at) {
-        let is_later = update.activation == Some(at.activation) && step_of_update(trace, update) >= Some(at);
-        let fields = changes(&memories, update).filter(|(_, writes)| !is_later && is_meant(&writes[0].field));
-        last.extend(fields.map(|(_, writes)| (writes[0].field.short_name(), (update, writes))));
-    }
-    last.retain(|_, (update, _)| !update.is_initial && !is_own(update));
-    let describe = |(name, (update, writes)): (&str, (&Update, _))| {
-        let location = update.statements.last()?;
-        let (function, (_, line)) = (function_at(&execution.functions, location)?, split(location)?);
-        let (change, time, input) =
-            (summarize(writes, VALUE_WIDTH), seconds(update.at), for_input(trace, update.cause));
-        Some((name.into(), format!("At {time}, {} (line {line}) wrote {change}{input}.", function.name)))
-    };
-    last.into_iter().filter_map(describe).collect()
 }

@@ -49,6 +49,8 @@ pub(super) struct Evidence {
     pub(super) key: Option<Position>,
     /// What happened while the thread was stalled at its key.
     pub(super) stall: Option<String>,
+    /// What happened at its key, unless a change or a stall beside it shows that.
+    pub(super) remark: Option<&'static str>,
     /// What the call returned or replied.
     pub(super) result: Option<String>,
 }
@@ -77,14 +79,14 @@ impl Evidence {
     }
 }
 
-/// The calls to show for a failure on `node`, and whether the check or a fact points to them. `find` is asked unless the
+/// The calls to show for a failure on `node`. `find` is asked unless the
 /// check has rejected the result of a method.
 pub(super) fn choose(
     trace: &Trace,
     question: Question<'_>,
     node: usize,
     find: impl FnOnce() -> Vec<Evidence>,
-) -> (Vec<Evidence>, bool) {
+) -> Vec<Evidence> {
     let (at, has_line) = (question.moment.at, question.line.is_some());
     let rejected = rejected_call(trace, at).filter(|_| !has_line).and_then(|call| method_call(trace, call));
     let mut evidence = Vec::from_iter(decrease(trace, question, node).filter(|_| !has_line));
@@ -93,11 +95,10 @@ pub(super) fn choose(
         && (question.symptom != Symptom::Timeout
             || rejected_call(trace, at).is_some_and(|call| call.node == node));
     evidence.extend(rejected.into_iter().chain(if is_alone { Vec::new() } else { find() }));
-    let is_named = !evidence.is_empty();
-    if !is_named && question.is_action && question.timeline.is_none() {
+    if evidence.is_empty() && question.is_action && question.timeline.is_none() {
         evidence.extend(last_write(trace, question, node, at));
     }
-    (complete(trace, question, evidence), is_named)
+    complete(trace, question, evidence)
 }
 
 /// Adds the stall behind some `evidence`, merges the pieces of one call, and keeps what a report has room for.
@@ -217,17 +218,16 @@ fn named_line(trace: &Trace, question: Question<'_>, line: &str) -> Vec<Evidence
     let own =
         panic.filter(|&at| Some(&functions[step(trace, at).frame.function]) == function_at(functions, line));
     let caller = panic.filter(|_| own.is_none()).map(|at| Evidence::at("that led to the panic".into(), at));
-    [Evidence::at_line("that panicked".into(), line, own)].into_iter().chain(caller).collect()
+    let panicked =
+        Evidence { remark: Some("panics here"), ..Evidence::at_line("that panicked".into(), line, own) };
+    [panicked].into_iter().chain(caller).collect()
 }
 
 pub(super) fn waiting_thread(trace: &Trace, wait: &Wait) -> Option<Evidence> {
     let line = wait.line.as_deref()?;
     let position = step_at(trace, line, |one| one.thread == wait.thread && one.at <= wait.since);
-    Some(Evidence::at_line(
-        format!("in which {} is waiting", thread_name(trace, wait.thread)),
-        line,
-        position,
-    ))
+    let title = format!("in which {} is waiting", thread_name(trace, wait.thread));
+    Some(Evidence { remark: Some("waits here"), ..Evidence::at_line(title, line, position) })
 }
 
 /// The wait at `line`, if a sleep or a timeout there has delayed a service's operation.

@@ -8,7 +8,7 @@ use super::effects::{self, Effect};
 use super::evidence::Evidence;
 use super::positions::{Position, step};
 use super::question::Question;
-use super::stack;
+use super::{reads, stack};
 use crate::execution::{SourceFile, function_at, split};
 use crate::report::{Annotation, CallOutline, Excerpt, OutlineFile, OutlineRow, Row, Section, SectionKind};
 use crate::steps::{Frame, SiteKind, Step};
@@ -67,7 +67,7 @@ fn entry<'a>(trace: &'a Trace, steps: &Steps<'_>, key: Position, end: Position) 
         let [inner, outer] = [pair[0], pair[1]].map(|frame| file_of(trace, frame));
         let mut others = steps.iter().filter(|(_, step)| step.is_within(pair[1]) && !step.is_within(pair[0]));
         inner != outer
-            && !is_guards(trace, pair[0])
+            && !is_implicit(trace, pair[0])
             && inner.map(|file| (file.is_rafts, file.is_kv_clients))
                 == outer.map(|file| (file.is_rafts, file.is_kv_clients))
             && step(trace, key).is_within(pair[0])
@@ -78,9 +78,8 @@ fn entry<'a>(trace: &'a Trace, steps: &Steps<'_>, key: Position, end: Position) 
     stack[stack.len() - 1 - stack.windows(2).rev().take_while(hands_over).count()]
 }
 
-/// True for the code of a lock guard, such as one that saves the state when it is dropped.
-fn is_guards(trace: &Trace, frame: &Frame) -> bool {
-    ["lock", "drop"].contains(&&*trace.execution.functions[frame.function].name)
+fn is_implicit(trace: &Trace, frame: &Frame) -> bool {
+    trace.execution.functions[frame.function].is_implicit
 }
 
 fn file_of<'a>(trace: &'a Trace, frame: &Frame) -> Option<&'a SourceFile> {
@@ -110,14 +109,22 @@ fn outline(
         };
         node_at.insert(at, (node, outer.is_some()));
     }
+    let mut folded_changes = BTreeMap::new();
     for (at, effect) in effects {
         let Some(&(node, is_folded)) = node_at.get(&at) else { continue };
         match effect {
-            Effect::Change(..) if is_folded => {}
-            Effect::Change(subject, text) => {
-                let row = &mut tree.nodes[node].row;
-                row.is_about_rule |= subject.is_rafts() && question.subjects.first() == Some(&subject);
-                row.changes.push(text);
+            // Under a rule about a service, Raft's own changes would bury the service's.
+            Effect::Change(field, _) if is_folded && field.is_rafts() && question.is_above_raft() => {}
+            Effect::Change(field, text) => {
+                // A folded loop may change a field in every iteration.
+                let changes = &mut tree.nodes[node].row.changes;
+                match folded_changes.get(&(node, field)) {
+                    Some(&earlier) if is_folded => changes[earlier] = text,
+                    _ => {
+                        folded_changes.insert((node, field), changes.len());
+                        changes.push(text);
+                    }
+                }
             }
             Effect::Request(text) | Effect::Other(text) => tree.nodes[node].row.effects = vec![text],
         }
@@ -128,22 +135,25 @@ fn outline(
     while let Some(caller) = tree.nodes[end].row.caller.filter(|_| Some(end) != key && tree.is_getter(end)) {
         end = caller;
     }
-    tree.nodes[key.unwrap_or(end)].row.remarks.extend(evidence.stall.clone());
+    tree.nodes[key.unwrap_or(end)]
+        .row
+        .remarks
+        .extend(evidence.stall.clone().or(evidence.remark.map(String::from)));
     tree.nodes[end].row.remarks.extend(evidence.result.clone());
     let (mut outline, positions) = tree.flatten(key, end);
-    outline.writers = effects::writers(trace, steps, positions[outline.decision.unwrap_or(outline.end)]);
+    outline.last_writes = reads::last_writes(trace, steps, &outline, &positions);
     let focus = tree.nodes[tree.decision(tree.last_statement(end)).unwrap_or(end)].position;
     Some((outline, evidence.key.unwrap_or(focus)))
 }
 
-/// The calls that get no rows of their own, unless the evidence is in them: a guard's own code, lower layers, and the retry
+/// The calls that get no rows of their own, unless the evidence is in them: destructors, lower layers, and the retry
 /// loop of a request that has returned.
 fn folded_calls(
     trace: &Trace,
     question: Question<'_>,
     evidence: &Evidence,
     steps: &Steps<'_>,
-    effects: &[(Position, Effect)],
+    effects: &[(Position, Effect<'_>)],
 ) -> BTreeSet<*const Frame> {
     let layer = |frame: &Frame| {
         file_of(trace, frame).map(|file| (file.is_rafts && question.is_above_raft(), file.is_kv_clients))
@@ -154,7 +164,7 @@ fn folded_calls(
         frame
             .caller
             .as_ref()
-            .is_some_and(|(caller, _)| is_guards(trace, frame) || layer(frame) > layer(caller))
+            .is_some_and(|(caller, _)| is_implicit(trace, frame) || layer(frame) > layer(caller))
     };
     let senders = effects.iter().filter(|(_, effect)| matches!(effect, Effect::Request(_)));
     let retry_loops =
@@ -178,6 +188,8 @@ struct Node {
     statement: usize,
     frame: *const Frame,
     position: Position,
+    /// The first statement that ran inside it.
+    branch: Option<usize>,
 }
 
 impl Tree<'_> {
@@ -195,7 +207,7 @@ impl Tree<'_> {
             caller: caller.and_then(|(caller, statement)| self.running(caller, *statement, position)),
             function: frame.first_statement,
             end_line: own.end_line,
-            has_block: !own.nested.is_empty(),
+            syntax: Some(own.syntax.clone()),
             returns_value: frame.is_closure || execution.functions[frame.function].returns_value,
             ..row_at(self.trace, &own.line)?
         };
@@ -204,14 +216,14 @@ impl Tree<'_> {
             .last()
             .filter(|&&last| execution.statements[self.nodes[last].statement].nested.contains(&statement))
         {
-            self.nodes[outer].row.branch = Some(row.line);
+            self.nodes[outer].branch = Some(statement);
         }
         body.push(self.nodes.len());
-        self.nodes.push(Node { row, statement, frame: Arc::as_ptr(frame), position });
+        self.nodes.push(Node { row, statement, frame: Arc::as_ptr(frame), position, branch: None });
         Some(self.nodes.len() - 1)
     }
 
-    /// Returns the node of a step. A step that continues a statement, or is on the same line, shares its node.
+    /// Returns the node of a step. A step that continues a statement, or is inside it on one line, shares its node.
     fn add_step(&mut self, step: &Step, at: Position) -> Option<usize> {
         let execution = &self.trace.execution;
         let own = &execution.statements[step.statement];
@@ -225,7 +237,10 @@ impl Tree<'_> {
             body.rev().find(|&node| !(step.is_resumed && own.nested.contains(&self.nodes[node].statement)));
         let shared = previous.filter(|&node| {
             let Node { row, statement, .. } = &self.nodes[node];
-            execution.statements[*statement].line == own.line
+            // The row must show this step's code.
+            let is_inside =
+                *statement == step.statement || execution.statements[*statement].syntax.shows(&own.syntax);
+            is_inside
                 && (step.is_resumed || *statement < step.statement)
                 && row.values.iter().all(|old| values.iter().all(|new| new.site != old.site))
         });
@@ -233,7 +248,10 @@ impl Tree<'_> {
         let row = &mut self.nodes[node].row;
         row.values.extend(values);
         row.is_write |= own.is_write;
-        row.end_line = row.end_line.max(own.end_line);
+        if let Some(syntax) = row.syntax.as_mut().filter(|syntax| syntax.span != own.syntax.span) {
+            syntax.uses.extend_from_slice(&own.syntax.uses);
+            syntax.reads.extend_from_slice(&own.syntax.reads);
+        }
         Some(node)
     }
 
@@ -260,10 +278,12 @@ impl Tree<'_> {
 
     /// What distinguishes one execution of a statement from another: its outcomes, and whether it changed anything.
     fn path(&self, node: usize) -> impl Ord {
-        let Node { row, statement, .. } = &self.nodes[node];
-        let conditions = row.values.iter().filter(|value| value.site.kind == SiteKind::Condition);
+        let Node { row, statement, branch, .. } = &self.nodes[node];
+        let conditions =
+            row.values.iter().filter(|value| matches!(value.site.kind, SiteKind::Condition | SiteKind::Arm));
+        let outcomes: Vec<_> = conditions.map(|value| (value.site.span, &value.text)).collect();
         let has_changes = self.within(node).any(|node| !node.row.changes.is_empty());
-        (row.caller, *statement, row.branch, Vec::from_iter(conditions.map(|value| &value.text)), has_changes)
+        (row.caller, *statement, *branch, outcomes, has_changes)
     }
 
     /// The statement with which a node's work ended. If it has handed that work to a helper, as in `self.count_vote(voter);`,

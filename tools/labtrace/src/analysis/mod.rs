@@ -20,6 +20,7 @@ mod output;
 mod positions;
 mod question;
 mod ranking;
+mod reads;
 mod relevance;
 mod replication;
 mod rows;
@@ -73,8 +74,6 @@ pub struct Analysis {
     pub nodes: Vec<usize>,
     /// The step that the failure is shown with.
     pub focus: Option<Position>,
-    /// False if nothing points to a particular call. Any code then follows the events.
-    pub is_code_named: bool,
 }
 
 /// What the threads of the suspected `nodes` did, if the symptom calls for that.
@@ -148,7 +147,7 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         longest_wait(trace, question, threads.as_ref())
             .map_or_else(|| evidence::direct(trace, question, &nodes, event, futile), |wait| vec![wait])
     };
-    let (evidence, is_code_named) = evidence::choose(trace, question, nodes[0], || {
+    let evidence = evidence::choose(trace, question, nodes[0], || {
         service.map_or_else(direct, |service| service.evidence)
     });
     let tables = [
@@ -187,7 +186,6 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         chain,
         nodes,
         focus: steps.into_iter().flatten().next(),
-        is_code_named,
     }
 }
 

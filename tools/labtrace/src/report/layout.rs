@@ -3,7 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 use std::ops::RangeInclusive;
 
-use super::excerpt::{Excerpt, Folding};
+use super::excerpt::{Excerpt, OutlineText};
 use super::wrap::{LongWords, display_width, wrap_line};
 use super::{Detail, Heading, Level, Report, Row, Section, SectionKind, Source};
 use crate::describe::{LINE_MAX, Line, cut_to, seconds};
@@ -15,13 +15,6 @@ const USUAL_WIDTH: usize = 80;
 /// The indentation of a section's label, and of its rows.
 const LABEL_INDENT: usize = 2;
 const ROW_INDENT: usize = 4;
-
-/// The lines that `cargo lab watch` has for a report at 80 by 24. The first outline ends within them.
-const FIRST_SCREEN: usize = 18;
-
-/// The height of the first outline, and that of another.
-const FIRST_OUTLINE: usize = 13;
-const FURTHER_OUTLINE: usize = 7;
 
 /// Where the text goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,31 +28,20 @@ pub enum Layout {
 impl Report {
     /// The report as text.
     pub fn render(&self, layout: Layout) -> String {
-        self.fitted_page(layout).lines.iter().flat_map(|line| [line, "\n"]).collect()
+        self.page(layout).lines.iter().flat_map(|line| [line, "\n"]).collect()
     }
 
     /// The files and the lines of the statements that its outlines show.
     pub fn shown_statements(&self, layout: Layout) -> Vec<(String, RangeInclusive<usize>)> {
-        self.fitted_page(layout).statements
+        self.page(layout).statements
     }
 
-    /// On a terminal, other text gives way until the first outline has the room that it needs.
-    fn fitted_page(&self, layout: Layout) -> Page {
-        let mut sections = self.sections.clone();
-        loop {
-            let page = self.page(&sections, layout);
-            if !page.is_cramped || !defer(&mut sections) {
-                return page;
-            }
-        }
-    }
-
-    fn page(&self, sections: &[Section], layout: Layout) -> Page {
+    fn page(&self, layout: Layout) -> Page {
         let mut page = Page::new(layout, 0);
         if let Some(Heading { test, seed, at, class }) = &self.heading {
             page.row("", &format!("FAIL {test}  seed {seed}  t={}s  ({class})", seconds(*at)), LABEL_INDENT);
         }
-        for section in sections {
+        for section in &self.sections {
             page.margin = if self.heading.is_none() && section.kind == SectionKind::Observed {
                 0
             } else {
@@ -69,26 +51,6 @@ impl Report {
         }
         page
     }
-}
-
-/// Moves the least important text above the first excerpt below it. Returns false if only the essentials are left.
-fn defer(sections: &mut Vec<Section>) -> bool {
-    use SectionKind::{Checked, Code, Expected, Follower, Observed, WakeUp};
-    let Some(code) = sections.iter().position(|section| section.kind == Code) else { return false };
-    let above = |kind| sections[..code].iter().position(|section| section.kind == kind);
-    if above(SectionKind::Events).is_some() {
-        return false;
-    }
-    let findings = || above(Follower).or(above(WakeUp)).filter(|_| sections[0].rows.len() == 1);
-    if let Some(index) = above(Expected).or(above(Checked)).or_else(findings) {
-        sections[index..=code].rotate_left(1);
-    } else if let [_, .., last] = &sections[0].rows[..] {
-        sections.insert(code + 1, Section::new(Observed, "", vec![last.clone()]));
-        sections[0].rows.pop();
-    } else {
-        return false;
-    }
-    true
 }
 
 impl Display for Report {
@@ -152,13 +114,11 @@ struct Page {
     lines: Vec<String>,
     /// The files and the lines that the outlines show.
     statements: Vec<(String, RangeInclusive<usize>)>,
-    /// True if the text above the first outline has cost it rows.
-    is_cramped: bool,
 }
 
 impl Page {
     fn new(layout: Layout, margin: usize) -> Page {
-        Page { layout, margin, lines: Vec::new(), statements: Vec::new(), is_cramped: false }
+        Page { layout, margin, lines: Vec::new(), statements: Vec::new() }
     }
 
     /// The columns that are left beside the margin.
@@ -251,26 +211,20 @@ impl Page {
     }
 
     fn excerpt(&mut self, excerpt: &Excerpt) {
-        self.prose("--> ", &excerpt.heading(), 4);
-        let (width, left) = (
-            (self.room() + ROW_INDENT - LABEL_INDENT).min(LINE_MAX),
-            FIRST_SCREEN.saturating_sub(self.lines.len()),
-        );
+        self.prose("", &excerpt.heading(), 2);
+        let text = OutlineText::of(&excerpt.outline);
         let is_first = self.statements.is_empty();
-        let fit = |height| Folding::fit(&excerpt.outline, width, height);
-        let mut folding = fit(if is_first { FIRST_OUTLINE } else { FURTHER_OUTLINE });
-        if is_first
-            && self.layout != Layout::File
-            && folding.as_ref().is_some_and(|whole| whole.lines().len() > left)
-        {
-            (folding, self.is_cramped) = (fit(left.max(FURTHER_OUTLINE)), true);
-        }
-        let Some(folding) = folding else { return };
-        self.statements.extend(folding.statements());
+        self.statements.extend(text.statements());
         self.margin = LABEL_INDENT;
-        folding.lines().iter().for_each(|line| self.row("", line, 6));
+        for line in text.lines(self.room().min(LINE_MAX)) {
+            self.row("", &line, 6);
+        }
         self.margin = ROW_INDENT;
-        folding.writers().into_iter().filter(|_| is_first).for_each(|writer| self.prose("", writer, 2));
+        if is_first {
+            for sentence in text.last_writes() {
+                self.prose("", sentence, 2);
+            }
+        }
     }
 
     /// A row with its source right-aligned: on the same line, if both fit.

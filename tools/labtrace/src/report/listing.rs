@@ -3,8 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::wrap::{LongWords, display_width, prefix_within, wrap_line};
+use crate::shorten::{abridged, distinct};
 use crate::steps::{Site, SiteKind};
-use crate::variables::abridged;
+use crate::syntax::encloses;
 
 /// The width to which an operand is abridged.
 const OPERAND_WIDTH: usize = 28;
@@ -90,9 +91,9 @@ impl Listing<'_> {
             let (offset, text) = match right >= display_width(&label).min(ROOM_MIN)
                 && (right >= display_width(&label) || right >= left)
             {
-                true => (column, format!("^ {}", within(&label, right))),
+                true => (column, format!("^ {}", within(&abridged(&label, right), right))),
                 false => {
-                    let text = within(&label, left);
+                    let text = within(&abridged(&label, left), left);
                     (left.saturating_sub(display_width(&text)), format!("{text} ^"))
                 }
             };
@@ -106,24 +107,32 @@ impl Listing<'_> {
 }
 
 /// Such as `false: 3 < 5` for a comparison.
-pub(super) fn label(source: &[String], values: &[Annotation], value: &Annotation) -> String {
-    let contains = |outer: &Site, inner: &Site| start(outer) <= start(inner) && end(inner) <= end(outer);
+fn label(source: &[String], values: &[Annotation], value: &Annotation) -> String {
+    match comparison(source, values, value) {
+        Some(comparison) => format!("{}: {comparison}", value.text),
+        None => value.text.clone(),
+    }
+}
+
+/// A condition with the values of its operands in their place, such as `3 < 5`. `None` if it has none.
+pub(super) fn comparison(source: &[String], values: &[Annotation], value: &Annotation) -> Option<String> {
     // A comparison begins with its left operand and ends with its right one.
     let is_own = |operand: &&Annotation| {
         operand.site.kind == SiteKind::Operand
-            && contains(&value.site, &operand.site)
+            && encloses(value.site.span, operand.site.span)
             && (start(&operand.site) == start(&value.site)) != (end(&operand.site) == end(&value.site))
     };
     let mut operands = Vec::from_iter(values.iter().filter(is_own));
     operands.sort_by_key(|operand| (start(&operand.site), std::cmp::Reverse(end(&operand.site))));
-    let (mut text, mut next) = (format!("{}: ", value.text), start(&value.site));
-    for operand in &operands {
-        if start(&operand.site) >= next {
-            text += &(between(source, next, start(&operand.site)) + &abridged(&operand.text, OPERAND_WIDTH));
-            next = end(&operand.site);
-        }
+    operands.dedup_by(|inner, outer| encloses(outer.site.span, inner.site.span));
+    let short = distinct([&operands.first()?.text, &operands.last()?.text], OPERAND_WIDTH);
+    let mut text = String::new();
+    let mut next = start(&value.site);
+    for (operand, short) in operands.iter().zip(short) {
+        text += &(between(source, next, start(&operand.site)) + &short);
+        next = end(&operand.site);
     }
-    if operands.is_empty() { value.text.clone() } else { text + &between(source, next, end(&value.site)) }
+    Some(text + &between(source, next, end(&value.site)))
 }
 
 /// The code from one point to another, on one line and without comments.
@@ -151,8 +160,8 @@ pub(super) fn between(source: &[String], from: Point, to: Point) -> String {
     code
 }
 
-/// `text`, or its beginning.
-pub(super) fn within(text: &str, width: usize) -> String {
+/// `text`, or its beginning. Unlike [`abridged`], this counts a wide character twice.
+fn within(text: &str, width: usize) -> String {
     match display_width(text) <= width {
         true => text.into(),
         false => [prefix_within(text, width.saturating_sub(2)), prefix_within("..", width)].concat(),

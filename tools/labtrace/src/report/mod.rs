@@ -85,7 +85,7 @@ pub struct Section {
     pub rows: Vec<Row>,
 }
 
-/// What a section is about. The variants are in the usual order of a report.
+/// What a section is about. The variants are in the order of every report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum SectionKind {

@@ -2,6 +2,7 @@
 
 mod calls;
 mod statements;
+mod tables;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::panic;

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use labrpc::watching::{self, source_file};
 use labtrace::execution::{Activation, Execution, Function, Location, Statement};
-use labtrace::steps::{Site, SiteKind, Steps};
+use labtrace::steps::Steps;
 
-use super::{CallSite, ExecutionRecorder, RECORDS_MAX};
+use super::{CallSite, ExecutionRecorder, RECORDS_MAX, tables};
 
 /// An activation is truncated at this many statements, once its loops are collapsed.
 const PATH_MAX: usize = 2_000;
@@ -116,14 +116,16 @@ impl ExecutionRecorder {
                 end_line: own.end_line,
                 nested: next..next + own.nested,
                 is_write: !own.writes.is_empty(),
+                syntax: tables::syntax(&own.syntax),
             };
             statements.extend((known.statement + 1..).zip(function.statements).map(statement));
-            sites.extend(function.sites.iter().map(site));
+            sites.extend(function.sites.iter().map(tables::site));
             functions.push(Function {
                 name: function.name.into(),
                 file,
                 lines: function.first_line..=function.last_line,
                 returns_value: function.returns_value,
+                is_implicit: function.is_implicit,
             });
         }
         known
@@ -204,16 +206,6 @@ impl ExecutionRecorder {
             .cloned()
             .collect()
     }
-}
-
-fn site(site: &watching::Site) -> Site {
-    let kind = match site.kind {
-        watching::SiteKind::Argument => SiteKind::Argument,
-        watching::SiteKind::Local => SiteKind::Local,
-        watching::SiteKind::Condition => SiteKind::Condition,
-        watching::SiteKind::Operand => SiteKind::Operand,
-    };
-    Site { kind, name: site.name.into(), span: site.span }
 }
 
 /// Removes the end of a path if it repeats the statements right before it.

@@ -12,7 +12,7 @@ use crate::rule::causes::Facts;
 use crate::source_files::part_of;
 use crate::violation::Violation;
 
-/// The number of a storm's faults that are shown. A longer list of steps follows the events.
+/// The number of a storm's faults that are shown.
 const FEW_FAULTS: usize = 3;
 
 /// The number of a model-based test's steps that are shown: the last ones.
@@ -135,17 +135,11 @@ pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: R
     report.sections.extend(details.analysis.iter().flat_map(|analysis| analysis.sections.clone()));
     report.sections.extend(details.passing_run.map(PassingRun::section));
     report.sections.extend(faults(details.faults, details.is_scripted));
-    if violation.details.is_laid_out && report.section(SectionKind::Code).is_some() {
+    if violation.details.is_laid_out {
         let proof = std::mem::replace(&mut report.sections[0].rows, vec![sentence(&violation.summary())]);
         report.sections.push(Section::new(SectionKind::Proof, "from the clients' history", proof));
     }
-    report.sections.sort_by_key(|section| match section.kind {
-        SectionKind::Faults | SectionKind::Steps if details.faults.len() > FEW_FAULTS => SectionKind::Compare,
-        SectionKind::Code if details.analysis.is_some_and(|analysis| !analysis.is_code_named) => {
-            SectionKind::Compare
-        }
-        kind => kind,
-    });
+    report.sections.sort_by_key(|section| section.kind);
     report.add_legends();
     report
 }

@@ -1,136 +1,147 @@
-//! How the rows of an outline depend on each other: through calls, conditions and local variables.
+//! How the rows of an outline depend on each other, and which of them a report shows. Rows are identified by their indexes.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
-use super::statement::Statement;
 use super::{CallOutline, OutlineRow};
-use crate::steps::SiteKind;
+use crate::syntax::StatementKind;
 
-/// An outline with its source text. Rows are identified by their indexes.
-pub(super) struct Dependencies<'a> {
-    pub(super) outline: &'a CallOutline,
-    /// `None` if a row's source is missing.
-    statements: Vec<Option<Statement<'a>>>,
-    /// The callers of the functions that were running at the key, the last condition or the end.
-    open: BTreeSet<Option<usize>>,
-}
-
-impl<'a> Dependencies<'a> {
-    /// `None` if no row has its source.
-    pub(super) fn of(outline: &'a CallOutline) -> Option<Dependencies<'a>> {
-        let statement = |row: &'a OutlineRow| Statement::of(row, &outline.files.get(row.file)?.source);
-        let statements = Vec::from_iter(outline.rows.iter().map(statement));
-        statements.iter().flatten().next()?;
-        let running = [outline.key, outline.decision, Some(outline.end)]
-            .into_iter()
-            .flatten()
-            .flat_map(|row| outline.stack(row));
-        let mut call =
-            Dependencies { outline, statements, open: running.map(|row| outline.rows[row].caller).collect() };
-        // A function that only passes on a helper's result has left the work to that helper.
-        let is_passed_on = call.is(outline.end, Statement::is_variable);
-        call.open.extend(call.definitions(outline.end).into_iter().filter(|_| is_passed_on).map(Some));
-        call.open.extend(
-            (outline.key != Some(outline.end) && call.has_effect(outline.end)).then_some(Some(outline.end)),
-        );
-        Some(call)
+impl CallOutline {
+    /// The rows that a report shows: those of the calls in progress, and of the helpers that wrote a field or made the last
+    /// decision. Routine rows and earlier iterations are left out, but an exit keeps its condition.
+    pub(crate) fn shown(&self) -> BTreeSet<usize> {
+        let running = self.running_callers();
+        let deciding = self.deciding_rows();
+        let mut shown: BTreeSet<usize> = self.essential().flat_map(|row| self.stack(row)).collect();
+        for (index, row) in self.rows.iter().enumerate() {
+            let is_open = row.caller.is_none_or(|caller| {
+                let has_decided = deciding.contains(&caller) && !self.is_getter(index);
+                shown.contains(&caller)
+                    && (running.contains(&caller) || has_decided || self.is_in_writer(index))
+            });
+            if is_open && !self.is_routine(index) && !self.is_repeated_later(index) {
+                shown.insert(index);
+                if row.kind() == StatementKind::Exit {
+                    shown.extend(self.guard(index));
+                }
+            }
+        }
+        shown
     }
 
-    /// The rows that are never folded: the key, the last decision, and the end.
-    pub(super) fn essential(&self) -> Vec<usize> {
-        let CallOutline { key, decision, end, .. } = *self.outline;
-        let is_match = |&row: &usize| {
-            self.is_direct(row) && self.is(row, Statement::is_decision) && !self.is_routine(row)
-        };
-        [key, (0..=key.unwrap_or(end)).rfind(is_match).max(decision), Some(end)]
-            .into_iter()
-            .flatten()
-            .collect()
-    }
-
-    pub(super) fn statement(&self, row: usize) -> Option<&Statement<'a>> {
-        self.statements[row].as_ref()
-    }
-
-    pub(super) fn is(&self, row: usize, test: impl Fn(&Statement<'a>) -> bool) -> bool {
-        self.statement(row).is_some_and(test)
-    }
-
-    /// True for a row that says nothing by itself, or belongs to a helper of such a row.
-    pub(super) fn is_routine(&self, row: usize) -> bool {
-        self.outline.stack(row).any(|row| self.is(row, Statement::is_routine))
-    }
-
-    /// False for a row of a helper that has returned on the way.
-    pub(super) fn is_direct(&self, row: usize) -> bool {
-        self.open.contains(&self.outline.rows[row].caller)
-    }
-
-    /// True if a later iteration has run the same statement, with another outcome.
-    pub(super) fn is_repeated_later(&self, row: usize) -> bool {
-        let (rows, place) = (&self.outline.rows, |row: &OutlineRow| (row.caller, row.file, row.line));
-        rows[row].changes.is_empty() && rows[row + 1..].iter().any(|later| place(later) == place(&rows[row]))
+    /// A row, the one that called its function, and so on.
+    pub(crate) fn stack(&self, row: usize) -> impl Iterator<Item = usize> {
+        std::iter::successors(Some(row), |&row| self.rows[row].caller)
     }
 
     /// A row, and those of the helpers that it has called.
-    pub(super) fn within(&self, row: usize) -> impl Iterator<Item = usize> {
-        let rows = &self.outline.rows;
-        (row..rows.len()).take_while(move |&other| other == row || rows[other].caller >= Some(row))
+    pub(crate) fn within(&self, row: usize) -> Range<usize> {
+        let helpers = self.rows[row + 1..].iter().take_while(|other| other.caller >= Some(row));
+        row..row + 1 + helpers.count()
     }
 
-    pub(super) fn has_effect(&self, row: usize) -> bool {
-        self.within(row).any(|row| self.outline.rows[row].has_effect())
+    fn essential(&self) -> impl Iterator<Item = usize> + use<> {
+        [self.key, self.decision, Some(self.end)].into_iter().flatten()
     }
 
-    /// The earlier rows of the same function, latest first.
-    fn earlier(&self, row: usize) -> impl Iterator<Item = usize> {
-        let rows = &self.outline.rows;
-        (0..row).rev().filter(move |&other| {
-            (rows[other].caller, rows[other].function) == (rows[row].caller, rows[row].function)
+    /// The rows whose helpers were running at the key, the last condition or the end.
+    fn running_callers(&self) -> BTreeSet<usize> {
+        let mut callers: BTreeSet<usize> = self.essential().flat_map(|row| self.stack(row).skip(1)).collect();
+        // A function that ends with a helper, or only passes on its result, has left the work to that helper.
+        if self.rows[self.end].kind() == StatementKind::Variable {
+            callers.extend(self.definitions(self.end));
+        }
+        if self.key != Some(self.end) && self.rows[self.within(self.end)].iter().any(OutlineRow::has_effect) {
+            callers.insert(self.end);
+        }
+        callers
+    }
+
+    /// The conditions and matches of the calls in progress, latest first.
+    pub(crate) fn decisions(&self) -> Vec<usize> {
+        let running = self.running_callers();
+        let is_direct = |row: &OutlineRow| row.caller.is_none_or(|caller| running.contains(&caller));
+        let earlier = (0..=self.key.unwrap_or(self.end)).rev();
+        earlier.filter(|&row| self.rows[row].is_decision() && is_direct(&self.rows[row])).collect()
+    }
+
+    /// The last decision, and the `let` behind each of its variables.
+    fn deciding_rows(&self) -> Vec<usize> {
+        let Some(&last) = self.decisions().first() else { return Vec::new() };
+        [vec![last], self.definitions(last)].concat()
+    }
+
+    /// The rows of the same call as `row`, including that one.
+    fn siblings(&self, row: usize) -> impl DoubleEndedIterator<Item = usize> {
+        let own = &self.rows[row];
+        (0..self.rows.len()).filter(move |&other| {
+            self.rows[other].caller == own.caller && self.rows[other].function == own.function
         })
     }
 
+    /// True for the only row of a helper that decides nothing. The row that uses its value says enough.
+    fn is_getter(&self, row: usize) -> bool {
+        !self.rows[row].is_decision() && self.siblings(row).count() == 1
+    }
+
+    /// True if the call to which `row` belongs has changed a watched field, perhaps through a helper.
+    fn is_in_writer(&self, row: usize) -> bool {
+        self.siblings(row).any(|sibling| self.has_changes(sibling))
+    }
+
+    fn has_changes(&self, row: usize) -> bool {
+        self.rows[self.within(row)].iter().any(|row| !row.changes.is_empty())
+    }
+
+    fn is_routine(&self, row: usize) -> bool {
+        self.rows[row].kind() == StatementKind::Routine && !self.has_changes(row)
+    }
+
+    /// True if a later iteration has run the same statement, and this one has changed nothing.
+    fn is_repeated_later(&self, row: usize) -> bool {
+        !self.has_changes(row)
+            && self.siblings(row).any(|other| other > row && self.rows[other].line == self.rows[row].line)
+    }
+
+    /// The earlier rows of the same call, latest first.
+    pub(crate) fn earlier(&self, row: usize) -> impl Iterator<Item = usize> {
+        self.siblings(row).rev().filter(move |&other| other < row)
+    }
+
     /// The last decision of a row's function before it.
-    pub(super) fn guard(&self, row: usize) -> Option<usize> {
-        self.earlier(row).find(|&other| self.is(other, Statement::is_decision))
+    fn guard(&self, row: usize) -> Option<usize> {
+        self.earlier(row).find(|&other| self.rows[other].is_decision())
     }
 
-    /// The `let` or the assignment behind each variable that a row reads.
-    pub(super) fn definitions(&self, row: usize) -> Vec<usize> {
-        let definition =
-            |name: &str| self.earlier(row).find(|&other| self.is(other, |one| one.defines(name)));
-        self.statement(row)
-            .into_iter()
-            .flat_map(Statement::used)
-            .filter_map(definition)
-            .filter(|&other| !self.is_routine(other))
-            .collect()
+    /// The `let` or the assignment behind each variable that a row mentions.
+    fn definitions(&self, row: usize) -> Vec<usize> {
+        let mut definitions = Vec::new();
+        for name in self.rows[row].syntax.iter().flat_map(|syntax| &syntax.uses) {
+            let binds = |&other: &usize| {
+                self.rows[other].syntax.as_ref().is_some_and(|syntax| syntax.binds.contains(name))
+            };
+            definitions.extend(self.earlier(row).find(binds).filter(|&other| !self.is_routine(other)));
+        }
+        definitions
     }
 
-    /// The row with the result of a row's helper, unless that is plain from an operand's value or from a field's name.
-    pub(super) fn result(&self, row: usize) -> Option<usize> {
-        let rows = &self.outline.rows;
-        let count = |kind| rows[row].values.iter().filter(|value| value.site.kind == kind).count();
-        let is_plain = count(SiteKind::Operand) >= count(SiteKind::Condition).max(1);
-        let result = self
-            .within(row)
-            .filter(|&other| rows[other].caller == Some(row) && rows[other].returns_value)
-            .last();
-        result.filter(|&result| !is_plain && !self.is(result, Statement::is_field))
-    }
-
-    /// The rows that a row's values come from: its definitions, and the result and the last decision of its helper.
-    fn inputs(&self, row: usize) -> Vec<usize> {
-        let helper =
-            self.result(row).into_iter().flat_map(|result| [Some(result), self.guard(result)]).flatten();
-        self.definitions(row).into_iter().chain(helper.filter(|&other| !self.is_routine(other))).collect()
-    }
-
-    /// Some rows, then their inputs, and so on.
-    pub(super) fn with_inputs(&self, mut rows: Vec<usize>) -> Vec<usize> {
-        let (mut seen, mut next) = (BTreeSet::new(), 0);
+    /// A row, then the rows that its values come from through variables and the results of helpers, and so on.
+    pub(crate) fn with_inputs(&self, row: usize) -> Vec<usize> {
+        let mut rows = vec![row];
+        let mut next = 0;
         while let Some(&row) = rows.get(next) {
-            rows.extend(if seen.insert(row) { self.inputs(row) } else { Vec::new() });
+            let mut inputs = self.definitions(row);
+            let is_result =
+                |&other: &usize| self.rows[other].caller == Some(row) && self.rows[other].returns_value;
+            if let Some(result) = self.within(row).rfind(is_result) {
+                inputs.push(result);
+                inputs.extend(self.guard(result));
+            }
+            for input in inputs {
+                if !rows.contains(&input) {
+                    rows.push(input);
+                }
+            }
             next += 1;
         }
         rows

@@ -1,20 +1,19 @@
 //! The outline of one call in the student's code: the statements that ran, in order, with their values and effects.
 //!
-//! A trace has no source text, so `statement` adds that for display, and `folding` fits the rows to a screen.
+//! A trace has no source text, so `text` and `statement` add that for display. `dependencies` chooses the rows.
 
 mod dependencies;
-mod folding;
 mod statement;
-#[cfg(test)]
-mod tests;
+mod text;
 
 use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
-pub(super) use self::folding::Folding;
+pub(super) use self::text::OutlineText;
 use super::listing::Annotation;
 use crate::steps::SiteKind;
+use crate::syntax::{StatementKind, Syntax};
 
 /// A call, from its entry to the statement that a report is about.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -27,11 +26,6 @@ pub struct Excerpt {
     /// Empty in the trace of an earlier release.
     #[serde(default)]
     pub outline: CallOutline,
-    // Earlier releases need these fields to open a trace.
-    context: RangeInclusive<usize>,
-    skipped: Vec<RangeInclusive<usize>>,
-    values: Vec<Annotation>,
-    changes: Vec<(usize, String)>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -45,8 +39,9 @@ pub struct CallOutline {
     pub end: usize,
     /// The last condition on the way to the key, or else to the end.
     pub decision: Option<usize>,
-    /// For each watched field that another call had written last before that decision, its name and that write.
-    pub writers: Vec<(String, String)>,
+    /// Writes by other calls, each as a sentence, and with the row that has read it.
+    #[serde(default)]
+    pub last_writes: Vec<(usize, String)>,
     /// True if the beginning of the call was not recorded.
     pub is_partial: bool,
 }
@@ -74,51 +69,53 @@ pub struct OutlineRow {
     pub line: usize,
     /// Its last line before any statement that it contains.
     pub end_line: usize,
-    pub has_block: bool,
-    /// The line of the first statement that ran inside it, which identifies the arm of a `match`.
-    pub branch: Option<usize>,
+    /// `None` in code that is not traced, and in the trace of an earlier release.
+    pub syntax: Option<Syntax>,
     /// The number of earlier executions that took the same path, and are left out.
     pub repeats: usize,
     pub values: Vec<Annotation>,
     /// True if it writes a field, even one that is not watched or that keeps its value.
     pub is_write: bool,
-    /// True if it has changed the variable that the violated rule is most about.
-    pub is_about_rule: bool,
     /// True if its function returns a value.
     pub returns_value: bool,
     /// Its changes to watched variables.
     pub changes: Vec<String>,
     /// Its requests, saves and timeouts.
     pub effects: Vec<String>,
-    /// The call's result, or a stall.
+    /// The call's result, or what happened at the key.
     pub remarks: Vec<String>,
 }
 
 impl Excerpt {
     /// `outline` must have a row.
     pub(crate) fn new(call: Option<String>, outline: CallOutline) -> Excerpt {
-        let outermost = outline.stack(outline.key.unwrap_or(outline.end)).last().unwrap_or_default();
+        let outermost = outline.stack(outline.end).last().unwrap_or_default();
         let OutlineRow { file, line, .. } = outline.rows[outermost];
-        let (file, statement) = (outline.files[file].path.clone(), line..=line);
-        let (skipped, values, changes) = Default::default();
-        Excerpt { file, context: statement.clone(), statement, call, outline, skipped, values, changes }
+        Excerpt { file: outline.files[file].path.clone(), statement: line..=line, call, outline }
     }
 
-    /// Such as `labraft/src/raft.rs:73, count_vote(voter = 1)`.
+    /// Such as `count_vote(voter = 1), up to labraft/src/raft.rs:73`.
     pub(super) fn heading(&self) -> String {
-        let call = self.call.as_ref().map(|call| format!(", {call}")).unwrap_or_default();
-        format!("{}:{}{call}", self.file, self.statement.start())
+        let call = self.call.as_ref().map(|call| format!("{call}, ")).unwrap_or_default();
+        format!("{call}up to {}:{}", self.file, self.statement.start())
     }
-}
 
-impl CallOutline {
-    /// A row, the one that called its function, and so on.
-    pub(crate) fn stack(&self, row: usize) -> impl Iterator<Item = usize> {
-        std::iter::successors(Some(row), |&row| self.rows[row].caller)
+    /// The outline as text, for `width` columns.
+    pub fn lines(&self, width: usize) -> Vec<String> {
+        OutlineText::of(&self.outline).lines(width)
     }
 }
 
 impl OutlineRow {
+    fn kind(&self) -> StatementKind {
+        self.syntax.as_ref().map_or(StatementKind::Other, |syntax| syntax.kind)
+    }
+
+    /// True for a condition or a `match`.
+    fn is_decision(&self) -> bool {
+        self.values.iter().any(|value| matches!(value.site.kind, SiteKind::Condition | SiteKind::Arm))
+    }
+
     pub(crate) fn is_condition(&self) -> bool {
         self.values.iter().any(|value| value.site.kind == SiteKind::Condition)
     }

@@ -30,7 +30,7 @@
  * @property {{nodes: number[], is_timeout: boolean, causes: string[]}} [diagnosis]
  * @property {FailureReport} [report]
  *
- * @typedef {{kind: "argument" | "local" | "condition" | "operand", name?: string, span: number[]}} Site
+ * @typedef {{kind: "argument" | "local" | "condition" | "operand" | "arm" | "key", name?: string, span: number[]}} Site
  * @typedef {[callee: number, isClosure: boolean, caller: [frame: number, statement: number] | null, values: number[]]} Frame
  * @typedef {{node: number, thread: string, at_us: number, cause: number | null, trigger: number | null, steps: number[][],
  *   omitted: number} & Record<"events" | "writes", [step: number, index: number][]>} Activation

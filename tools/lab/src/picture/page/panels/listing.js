@@ -53,7 +53,6 @@ const excerpt = (lines, [first, start], [last, end]) => lines.slice(first - 1, l
 function conditionInWords({ span, text }, operands, lines) {
   if (!lines) return say(operands.length > 0 ? words.comparison : words.condition, { outcome: text, operands: operands.map((one) => one.text).join(", ") });
   if (/\blet\s+$/.test(excerpt(lines, [span[0], 1], span))) return text === "true" ? words.matched : words.notMatched;
-  if (operands.length === 0 && !/&&|\|\|/.test(lines[span[0] - 1])) return text;
   const starts = [span, ...operands.map((operand) => operand.span.slice(2))];
   const parts = starts.map((start, index) => excerpt(lines, start, operands[index]?.span ?? span.slice(2)) + (operands[index]?.text ?? ""));
   return `${parts.join("")} → ${text}`;
@@ -145,7 +144,8 @@ class Listing {
     const comparisonOf = (operand) => sorted.findLast((one) => one.kind === "condition" && encloses(one, operand));
     return sorted.flatMap((value) => {
       const { kind, span, activation, isOld } = value;
-      if (kind === "operand" && comparisonOf(value)) return [];
+      if (kind === "key" || (kind === "operand" && comparisonOf(value))) return [];
+      if (kind === "arm") return isOld ? [] : [{ line: span[0], note: this.note(words.matched, { "data-outcome": "true" }) }];
       const operands = sorted.filter((one) => one.kind === "operand" && comparisonOf(one) === value);
       // An operand is left alone if its comparison never finished.
       const name = value.name ?? (lines ? excerpt(lines, span, span.slice(2)) : words.operand);

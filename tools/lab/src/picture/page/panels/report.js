@@ -75,7 +75,7 @@ function reportRow({ sentence, preformatted, step, event, change, detail, table,
   if (change) return reportLine("nested", [], change.text, change.source);
   if (detail) return reportLine(detail.level, detail.columns, detail.text, detail.source);
   // The source pane shows the lines.
-  if (excerpt) return reportLine("top", ["-->"], [`${excerpt.file}:${excerpt.statement.start}`, excerpt.call].filter(Boolean).join(", "));
+  if (excerpt) return reportLine("top", [], [excerpt.call, `up to ${excerpt.file}:${excerpt.statement.start}`].filter(Boolean).join(", "));
   if (table) return reportTable(table);
   if (servers) return reportTable(serverCells(servers));
   if (!event) return html("pre", {}, preformatted || " ");

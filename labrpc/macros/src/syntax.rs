@@ -1,0 +1,286 @@
+//! Describes a statement for reports, before any probe is inserted. `labtrace`'s `syntax.rs` explains the fields.
+
+use std::collections::BTreeSet;
+use std::mem;
+
+use quote::{ToTokens, format_ident, quote};
+use syn::token::Brace;
+use syn::visit::{self, Visit};
+use syn::{Block, Expr, Item, Local, Macro, MacroDelimiter, Pat, PatIdent, Stmt};
+
+use crate::places::{Places, Segment, takes_mutex};
+use crate::probes::has_frame;
+use crate::table::{Extent, Range, range_of};
+use crate::values::is_logical;
+
+/// The macros that only log or assert, separated by spaces.
+const QUIET_MACROS: &str = "assert assert_eq assert_ne debug_assert debug_assert_eq debug_assert_ne \
+                            dbg print println eprint eprintln trace debug info warn error";
+
+#[derive(Clone, Copy, Debug, Default)]
+enum Kind {
+    #[default]
+    Other,
+    Routine,
+    Exit,
+    Variable,
+    Refutable,
+}
+
+#[derive(Default)]
+pub(crate) struct Syntax {
+    kind: Kind,
+    span: Range,
+    subject: Range,
+    blocks: Vec<Range>,
+    binds: BTreeSet<String>,
+    uses: BTreeSet<String>,
+    reads: Vec<(Option<Range>, Vec<Segment>)>,
+}
+
+impl Syntax {
+    /// Also updates `places` with the variables that the statement binds.
+    pub(crate) fn of_statement(statement: &Stmt, places: &mut Places) -> Syntax {
+        match statement {
+            Stmt::Expr(expr, _) => Syntax::of_expression(expr, places),
+            Stmt::Local(local) => Syntax::of_let(local, places),
+            Stmt::Macro(call) => {
+                let syntax = Syntax::read(&call.mac, places, |reader| reader.visit_macro(&call.mac));
+                Syntax { kind: kind_of_macro(&call.mac), ..syntax }
+            }
+            Stmt::Item(_) => Syntax::default(),
+        }
+    }
+
+    pub(crate) fn of_expression(expr: &Expr, places: &mut Places) -> Syntax {
+        let mut syntax = Syntax::read(expr, places, |reader| reader.visit_expr(expr));
+        match expr {
+            Expr::If(choice) => syntax.set_head(&choice.cond),
+            Expr::While(repeat) => syntax.set_head(&repeat.cond),
+            Expr::ForLoop(each) => syntax.set_head(&each.expr),
+            Expr::Match(choice) => syntax.set_head(&choice.expr),
+            Expr::Loop(_) | Expr::Block(_) if !syntax.blocks.is_empty() => syntax.kind = Kind::Routine,
+            Expr::Return(_) | Expr::Break(_) | Expr::Continue(_) => syntax.kind = Kind::Exit,
+            Expr::Path(_) => syntax.kind = Kind::Variable,
+            Expr::Macro(call) => syntax.kind = kind_of_macro(&call.mac),
+            _ => {}
+        }
+        syntax
+    }
+
+    fn of_let(local: &Local, places: &mut Places) -> Syntax {
+        let value = local.init.as_ref().map(|init| &*init.expr);
+        // Any other value is a copy, which later writes do not change.
+        let path = match value {
+            Some(borrow @ Expr::Reference(_)) => places.path(borrow),
+            Some(Expr::MethodCall(call)) if takes_mutex(call) => Some(Vec::new()),
+            _ => None,
+        };
+        let mut syntax = Syntax::read(local, places, |reader| reader.visit_local(local));
+        if let Pat::Ident(name) = &local.pat {
+            places.bind(name.ident.to_string(), path);
+        }
+        if local.init.as_ref().is_some_and(|init| init.diverge.is_some()) {
+            syntax.set_pattern(&local.pat);
+        } else if value.is_none_or(is_handle) {
+            syntax.kind = Kind::Routine;
+        } else {
+            syntax.subject = range_of(&value).unwrap_or_default();
+        }
+        syntax
+    }
+
+    fn read(code: &impl ToTokens, places: &mut Places, visit: impl FnOnce(&mut Reader<'_>)) -> Syntax {
+        let span = range_of(code).unwrap_or_default();
+        let syntax = Syntax { span, subject: span, ..Syntax::default() };
+        let mut reader = Reader { syntax, places, part: None };
+        visit(&mut reader);
+        let syntax = reader.syntax;
+        for name in &syntax.binds {
+            places.bind(name.clone(), None);
+        }
+        syntax
+    }
+
+    /// Ends a compound statement before its blocks, unless it is all on one line.
+    fn set_head(&mut self, head: &Expr) {
+        let Some(range) = range_of(head) else { return };
+        self.subject = range;
+        if self.span[0] != self.span[2] {
+            self.span[2..].copy_from_slice(&range[2..]);
+            self.blocks.retain(|block| block[2..] <= range[2..]);
+        }
+        if let Expr::Let(test) = head {
+            self.set_pattern(&test.pat);
+        }
+    }
+
+    fn set_pattern(&mut self, pattern: &Pat) {
+        self.kind = Kind::Refutable;
+        self.subject = range_of(pattern).unwrap_or_default();
+    }
+}
+
+fn kind_of_macro(call: &Macro) -> Kind {
+    let name = call.path.segments.last().map(|last| last.ident.to_string()).unwrap_or_default();
+    if QUIET_MACROS.split(' ').any(|quiet| quiet == name) { Kind::Routine } else { Kind::Other }
+}
+
+/// True for a guard, or a copy of a variable such as one for a new thread.
+fn is_handle(value: &Expr) -> bool {
+    match value {
+        Expr::MethodCall(call) => {
+            takes_mutex(call) || (call.method == "clone" && matches!(*call.receiver, Expr::Path(_)))
+        }
+        Expr::Tuple(tuple) => tuple.elems.iter().all(is_handle),
+        _ => false,
+    }
+}
+
+/// Visits a statement's own code, but not the statements inside it.
+struct Reader<'a> {
+    syntax: Syntax,
+    places: &'a Places,
+    /// The part of the statement that is being visited, if that may not run.
+    part: Option<Range>,
+}
+
+impl Reader<'_> {
+    fn leave_out(&mut self, range: Range) {
+        if range[0] != range[2] {
+            self.syntax.blocks.push(range);
+        }
+    }
+
+    fn braces(&mut self, braces: &Brace) {
+        self.leave_out(
+            Extent { first: braces.span.open().unwrap(), last: braces.span.close().unwrap() }.range(),
+        );
+    }
+
+    /// Visits code that does not run every time that its statement does.
+    fn optional(&mut self, code: &impl ToTokens, visit: impl FnOnce(&mut Self)) {
+        let outer = mem::replace(&mut self.part, range_of(code));
+        visit(self);
+        self.part = outer;
+    }
+
+    /// Visits an expression without counting it as read. Its keys still are.
+    fn inside(&mut self, expr: &Expr) {
+        match expr {
+            Expr::Path(variable) => {
+                self.syntax.uses.extend(variable.path.get_ident().map(ToString::to_string))
+            }
+            Expr::Field(field) => self.inside(&field.base),
+            Expr::Paren(inner) => self.inside(&inner.expr),
+            Expr::Reference(borrow) => self.inside(&borrow.expr),
+            Expr::Index(element) => {
+                self.inside(&element.expr);
+                self.visit_expr(&element.index);
+            }
+            // With an argument, a method of a collection may look at only one element.
+            Expr::MethodCall(call) if takes_mutex(call) || may_select(call) => {
+                if matches!(*call.receiver, Expr::MethodCall(_)) {
+                    self.visit_expr(&call.receiver);
+                } else {
+                    self.inside(&call.receiver);
+                }
+                for argument in &call.args {
+                    self.visit_expr(argument);
+                }
+            }
+            _ => self.compound(expr),
+        }
+    }
+
+    fn compound(&mut self, expr: &Expr) {
+        match expr {
+            Expr::Assign(assignment) => {
+                match &*assignment.left {
+                    Expr::Path(variable) => {
+                        self.syntax.binds.extend(variable.path.get_ident().map(ToString::to_string))
+                    }
+                    place => self.inside(place),
+                }
+                self.visit_expr(&assignment.right);
+            }
+            Expr::Binary(both) if is_logical(&both.op) => {
+                self.visit_expr(&both.left);
+                self.optional(&both.right, |reader| reader.visit_expr(&both.right));
+            }
+            Expr::If(choice) => {
+                self.visit_expr(&choice.cond);
+                self.visit_block(&choice.then_branch);
+                if let Some(range) = choice.else_branch.as_ref().and_then(|(_, other)| range_of(other)) {
+                    self.leave_out(range);
+                }
+            }
+            Expr::Match(choice) => {
+                self.visit_expr(&choice.expr);
+                self.braces(&choice.brace_token);
+                for arm in &choice.arms {
+                    self.optional(&arm.pat, |reader| reader.visit_pat(&arm.pat));
+                }
+            }
+            // Its block has no statements of its own to show.
+            Expr::Closure(closure) if !has_frame(closure) && matches!(*closure.body, Expr::Block(_)) => {}
+            Expr::Closure(closure) => self.optional(closure, |reader| reader.visit_expr(&closure.body)),
+            _ => visit::visit_expr(self, expr),
+        }
+    }
+}
+
+/// True for a call with an argument that could be a key.
+fn may_select(call: &syn::ExprMethodCall) -> bool {
+    call.args.iter().any(|argument| !matches!(argument, Expr::Closure(_)))
+}
+
+impl Visit<'_> for Reader<'_> {
+    fn visit_expr(&mut self, expr: &Expr) {
+        if let Some(path) = self.places.path(expr).filter(|path| !path.is_empty()) {
+            self.syntax.reads.push((self.part, path));
+        }
+        self.inside(expr);
+    }
+
+    fn visit_block(&mut self, block: &Block) {
+        self.braces(&block.brace_token);
+    }
+
+    fn visit_macro(&mut self, call: &Macro) {
+        if let MacroDelimiter::Brace(braces) = &call.delimiter {
+            self.braces(braces);
+        }
+    }
+
+    fn visit_pat_ident(&mut self, binding: &PatIdent) {
+        // A capital letter begins a constant or a variant.
+        let name = binding.ident.to_string();
+        if !name.starts_with(char::is_uppercase) {
+            self.syntax.binds.insert(name);
+        }
+        visit::visit_pat_ident(self, binding);
+    }
+
+    fn visit_item(&mut self, _: &Item) {}
+}
+
+impl ToTokens for Syntax {
+    fn to_tokens(&self, tokens: &mut proc_macro2::TokenStream) {
+        let Syntax { kind, span, subject, blocks, binds, uses, reads } = self;
+        let kind = format_ident!("{kind:?}");
+        let blocks = blocks.iter().map(|block| quote!([#(#block),*]));
+        let reads = reads.iter().map(|(part, path)| {
+            let part = part.map_or(quote!(None), |part| quote!(Some([#(#part),*])));
+            let path = path.iter().map(|segment| match segment {
+                Segment::Field(name) => quote!(Segment::Field(#name)),
+                Segment::Key(key) => quote!(Segment::Key([#(#key),*])),
+            });
+            quote!(Read { part: ::core::option::Option::#part, path: &[#(#path),*] })
+        });
+        tokens.extend(quote!(Syntax {
+            kind: StatementKind::#kind, span: [#(#span),*], subject: [#(#subject),*], blocks: &[#(#blocks),*],
+            binds: &[#(#binds),*], uses: &[#(#uses),*], reads: &[#(#reads),*],
+        }));
+    }
+}

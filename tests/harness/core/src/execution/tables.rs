@@ -1,0 +1,43 @@
+//! Converts the static tables of traced code to the types of a trace.
+
+use labrpc::watching;
+use labtrace::steps::{Read, Segment, Site, SiteKind, StatementKind, Syntax};
+
+pub(super) fn site(site: &watching::Site) -> Site {
+    let kind = match site.kind {
+        watching::SiteKind::Argument => SiteKind::Argument,
+        watching::SiteKind::Local => SiteKind::Local,
+        watching::SiteKind::Condition => SiteKind::Condition,
+        watching::SiteKind::Operand => SiteKind::Operand,
+        watching::SiteKind::Arm => SiteKind::Arm,
+        watching::SiteKind::Key => SiteKind::Key,
+    };
+    Site { kind, name: site.name.into(), span: site.span }
+}
+
+pub(super) fn syntax(syntax: &watching::Syntax) -> Syntax {
+    let names = |names: &[&str]| names.iter().map(|&name| name.into()).collect();
+    Syntax {
+        kind: match syntax.kind {
+            watching::StatementKind::Other => StatementKind::Other,
+            watching::StatementKind::Routine => StatementKind::Routine,
+            watching::StatementKind::Exit => StatementKind::Exit,
+            watching::StatementKind::Variable => StatementKind::Variable,
+            watching::StatementKind::Refutable => StatementKind::Refutable,
+        },
+        span: syntax.span,
+        subject: syntax.subject,
+        blocks: syntax.blocks.into(),
+        binds: names(syntax.binds),
+        uses: names(syntax.uses),
+        reads: syntax.reads.iter().map(read).collect(),
+    }
+}
+
+fn read(read: &watching::Read) -> Read {
+    let path = read.path.iter().map(|segment| match *segment {
+        watching::Segment::Field(name) => Segment::Field(name),
+        watching::Segment::Key(span) => Segment::Key(span),
+    });
+    Read { part: read.part, path: path.collect() }
+}
