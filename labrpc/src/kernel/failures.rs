@@ -131,6 +131,7 @@ impl Kernel {
             waiting.extend(others.filter_map(|thread| words.waiting(thread)).map(|thread| thread.stuck));
             waiting
         });
+        self.tell_watcher(|| (me, Waiting::Lock { holder: entry.copied() }.begins(at)));
         self.fail(Cause::Deadlock { cycle: true, waiting });
         self.wait_for_the_end();
     }

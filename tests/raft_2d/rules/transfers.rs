@@ -59,7 +59,7 @@ pub(super) fn lost_and_overtaken(script: &mut Script) {
     script.wait_until(RETRIED_WITHIN, Duration::from_millis(10), || stored() >= last);
     script.expect(
         rule::SENT_AFTER_SNAPSHOT,
-        format_args!("S0 takes that reply to acknowledge entry {COVERED}, and sends S1 the rest"),
+        format_args!("S0 sends S1 the entries after {COVERED}, in a request that S1 can accept"),
         stored() >= last,
         format_args!(
             "S1's log ends at entry {}, not {last}.\nIts reply to the snapshot up to entry {COVERED} \

@@ -51,6 +51,8 @@ pub(super) struct Evidence {
     pub(super) stall: Option<String>,
     /// What happened at its key, unless a change or a stall beside it shows that.
     pub(super) remark: Option<&'static str>,
+    /// The step that took the lock for which its key waits.
+    pub(super) locked: Option<Position>,
     /// What the call returned or replied.
     pub(super) result: Option<String>,
 }
@@ -227,7 +229,13 @@ pub(super) fn waiting_thread(trace: &Trace, wait: &Wait) -> Option<Evidence> {
     let line = wait.line.as_deref()?;
     let position = step_at(trace, line, |one| one.thread == wait.thread && one.at <= wait.since);
     let title = format!("in which {} is waiting", thread_name(trace, wait.thread));
-    Some(Evidence { remark: Some("waits here"), ..Evidence::at_line(title, line, position) })
+    let locked = match &wait.holder {
+        Some((holder, Some(line))) if *holder == wait.thread => {
+            step_at(trace, line, |one| one.thread == wait.thread && one.at <= wait.since)
+        }
+        _ => None,
+    };
+    Some(Evidence { remark: Some("waits here"), locked, ..Evidence::at_line(title, line, position) })
 }
 
 /// The wait at `line`, if a sleep or a timeout there has delayed a service's operation.

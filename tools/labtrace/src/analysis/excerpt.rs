@@ -139,6 +139,11 @@ fn outline(
         .row
         .remarks
         .extend(evidence.stall.clone().or(evidence.remark.map(String::from)));
+    if let Some(&(node, _)) =
+        evidence.locked.and_then(|at| node_at.get(&at)).filter(|(node, _)| Some(*node) != key)
+    {
+        tree.nodes[node].row.remarks.push("takes the lock".into());
+    }
     tree.nodes[end].row.remarks.extend(evidence.result.clone());
     let (mut outline, positions) = tree.flatten(key, end);
     outline.last_writes = reads::last_writes(trace, steps, &outline, &positions);

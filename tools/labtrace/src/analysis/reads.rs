@@ -80,7 +80,12 @@ fn end_of(steps: &Steps<'_>, at: Position) -> Duration {
 }
 
 /// The last update of a place up to the time `until`, apart from those of the step `at` and its successors, with its writes to that place.
-fn last_write<'a>(trace: &'a Trace, place: &str, at: Position, until: Duration) -> Option<(&'a Update, &'a [Write])> {
+fn last_write<'a>(
+    trace: &'a Trace,
+    place: &str,
+    at: Position,
+    until: Duration,
+) -> Option<(&'a Update, &'a [Write])> {
     let execution = &trace.execution;
     let reader = step(trace, at);
     let node = execution.threads[execution.activation(Some(at.activation))?.thread].node;

@@ -9,7 +9,7 @@ use super::question::Question;
 use super::rows::{located, source};
 use crate::describe::seconds;
 use crate::event::EventKind;
-use crate::execution::{Thread, Wait, WaitKind};
+use crate::execution::{Wait, WaitKind};
 use crate::meaning::Subject;
 use crate::memory::{Memories, Memory};
 use crate::report::{Detail, Level, Row, Section, SectionKind};
@@ -39,8 +39,24 @@ enum Urgency {
     Stuck,
 }
 
+/// True for a long wait for a lock or a channel, and for any wait for a lock that the same thread holds.
 fn is_blocked(wait: &Wait, at: Duration) -> bool {
-    matches!(wait.kind, WaitKind::Lock | WaitKind::FullChannel) && wait.since + LONG <= at
+    let is_long = matches!(wait.kind, WaitKind::Lock | WaitKind::FullChannel) && wait.since + LONG <= at;
+    is_long || holder_of(wait) == Some(wait.thread)
+}
+
+fn holder_of(wait: &Wait) -> Option<usize> {
+    wait.holder.as_ref().map(|(holder, _)| *holder)
+}
+
+fn node_of(trace: &Trace, wait: &Wait) -> usize {
+    trace.execution.threads[wait.thread].node
+}
+
+/// Since when the thread of a wait has kept its caller waiting. A handler that polls has many short waits.
+pub(super) fn pending_since(trace: &Trace, wait: &Wait) -> Duration {
+    let first = trace.execution.waits_of(Some(wait.id)).last();
+    first.filter(|first| first.kind == WaitKind::Start && first.receipt.is_some()).unwrap_or(wait).since
 }
 
 pub(super) fn span(length: Duration) -> String {
@@ -81,59 +97,81 @@ pub(super) fn waited(trace: &Trace, wait: &Wait, length: Duration) -> String {
 
 /// The section with the threads of `nodes`, and of the server that a client among them has last called.
 pub(super) fn waiting_threads(trace: &Trace, question: Question<'_>, nodes: &[usize]) -> Section {
-    let (at, execution) = (question.moment.at, &trace.execution);
-    let open = Vec::from_iter(execution.waits_at(at));
-    let node_of = |wait: &Wait| execution.threads[wait.thread].node;
-    let exit = |node| exited_thread(trace, node, at).map(|thread| exit_row(trace, thread));
+    let at = question.moment.at;
+    let open: Vec<&Wait> = trace.execution.waits_at(at).collect();
     let (first, others) = nodes.split_at(nodes.len().min(NODES_MAX));
-    let mut nodes = first.to_vec();
-    let calls = execution.waits.iter().rev().filter(|wait| wait.since <= at && node_of(wait) == nodes[0]);
-    let callee = calls.filter_map(|wait| wait.callee).find(|callee| execution.nodes.contains(callee));
-    let blocked = open.iter().find(|wait| is_blocked(wait, at)).map(|wait| node_of(wait));
-    nodes.extend(
-        blocked.or(callee.filter(|_| trace.is_client(nodes[0]))).filter(|node| !nodes.contains(node)),
-    );
-    let mut rows = Vec::new();
-    for &node in &nodes {
-        let memory = memory_at(trace, node, at);
-        let urgency = |wait: &Wait| urgency(trace, question, wait, &memory);
-        let mut alike: BTreeMap<_, Vec<&Wait>> = BTreeMap::new();
-        open.iter()
-            .filter(|wait| node_of(wait) == node)
-            .for_each(|wait| alike.entry(&wait.line).or_default().push(wait));
-        let mut groups = Vec::from_iter(alike.into_values());
-        groups.sort_by_cached_key(|waits| (Reverse(urgency(waits[0])), waits[0].since));
-        if groups.is_empty() {
-            let is_down = last_outage(trace, trace.events.partition_point(|event| event.at <= at), |other| {
-                other == node
-            })
-            .len()
-                == 1;
-            let state = if is_down { "is down" } else { "has no thread that is waiting in your code" };
-            let text = format!("{} {state}", trace.names[node]);
-            rows.push(Detail::new(Level::Top, text).about(node).into());
-        }
-        let mut listed = Vec::new();
-        for (rank, waits) in groups.iter().take(WAITS_MAX).enumerate() {
-            // A second waiter for the same holder adds nothing.
-            let is_known = listed.contains(&waits[0].thread)
-                || waits[0].holder.as_ref().is_some_and(|(holder, _)| listed.contains(holder));
-            if !is_known && (rank == 0 || urgency(waits[0]) >= Urgency::Ordinary) {
-                rows.extend(wait_chain(trace, waits, &open, at, &mut listed));
-            }
-        }
-        // A full channel's receiver is not recorded, but it is usually one of the service's own threads.
-        if open.iter().any(|wait| wait.kind == WaitKind::FullChannel && listed.contains(&wait.thread))
-            && let Some(waits) =
-                groups.iter().find(|waits| !listed.contains(&waits[0].thread) && is_services(trace, waits[0]))
-        {
-            rows.extend(wait_chain(trace, waits, &open, at, &mut listed));
-        }
-        rows.extend(exit(node));
-        rows.extend(backlog(trace, node, at, &memory).filter(|_| question.is_above_raft()));
+    let mut shown = first.to_vec();
+    if let Some(node) = further_node(trace, &open, nodes[0], at).filter(|node| !shown.contains(node)) {
+        shown.push(node);
     }
-    rows.extend(others.iter().copied().filter(|node| !nodes.contains(node)).filter_map(exit));
+    let mut rows = Vec::new();
+    for &node in &shown {
+        let memory = memory_at(trace, node, at);
+        rows.extend(waits_on(trace, question, node, &open, &memory));
+        rows.extend(exit_row(trace, node, at));
+        if question.is_above_raft() {
+            rows.extend(backlog(trace, node, at, &memory));
+        }
+    }
+    for &node in others.iter().filter(|node| !shown.contains(node)) {
+        rows.extend(exit_row(trace, node, at));
+    }
     Section::new(SectionKind::Threads, "at the failure", rows)
+}
+
+/// A node with a blocked thread, or else the server that the `suspect` has last called, if that is a client.
+fn further_node(trace: &Trace, open: &[&Wait], suspect: usize, at: Duration) -> Option<usize> {
+    if let Some(blocked) = open.iter().find(|wait| is_blocked(wait, at)) {
+        return Some(node_of(trace, blocked));
+    }
+    if !trace.is_client(suspect) {
+        return None;
+    }
+    let own =
+        trace.execution.waits.iter().rev().filter(|wait| wait.since <= at && node_of(trace, wait) == suspect);
+    own.filter_map(|wait| wait.callee).find(|callee| trace.execution.nodes.contains(callee))
+}
+
+/// The rows for a node's most urgent waits among those that are `open`. Threads at the same line share a row.
+fn waits_on(trace: &Trace, question: Question<'_>, node: usize, open: &[&Wait], memory: &Memory) -> Vec<Row> {
+    let at = question.moment.at;
+    let mut by_line: BTreeMap<_, Vec<&Wait>> = BTreeMap::new();
+    for &wait in open.iter().filter(|wait| node_of(trace, wait) == node) {
+        by_line.entry(&wait.line).or_default().push(wait);
+    }
+    if by_line.is_empty() {
+        return vec![without_waits(trace, node, at)];
+    }
+    let urgency = |wait: &Wait| urgency(trace, question, wait, memory);
+    let mut groups: Vec<Vec<&Wait>> = by_line.into_values().collect();
+    groups.sort_by_cached_key(|waits| (Reverse(urgency(waits[0])), waits[0].since));
+
+    let mut rows = Vec::new();
+    let mut listed = Vec::new();
+    for (rank, waits) in groups.iter().take(WAITS_MAX).enumerate() {
+        // A second waiter for the same holder adds nothing.
+        let is_known = holder_of(waits[0]).is_some_and(|holder| listed.contains(&holder));
+        if !is_known && (rank == 0 || urgency(waits[0]) >= Urgency::Ordinary) {
+            rows.extend(wait_chain(trace, waits, open, at, &mut listed));
+        }
+    }
+    // A full channel's receiver is not recorded, but it is usually one of the service's own threads.
+    if open.iter().any(|wait| wait.kind == WaitKind::FullChannel && listed.contains(&wait.thread))
+        && let Some(waits) =
+            groups.iter().find(|waits| !listed.contains(&waits[0].thread) && is_services(trace, waits[0]))
+    {
+        rows.extend(wait_chain(trace, waits, open, at, &mut listed));
+    }
+    rows
+}
+
+/// The row for a node on which no thread is waiting.
+fn without_waits(trace: &Trace, node: usize, at: Duration) -> Row {
+    let end = trace.events.partition_point(|event| event.at <= at);
+    // An outage that is over also has a restart.
+    let is_down = last_outage(trace, end, |other| other == node).len() == 1;
+    let state = if is_down { "is down" } else { "has no thread that is waiting in your code" };
+    Detail::new(Level::Top, format!("{} {state}", trace.names[node])).about(node).into()
 }
 
 /// A wait that keeps the test waiting.
@@ -150,20 +188,20 @@ pub(super) fn obstacle<'a>(
     question: Question<'_>,
     nodes: &[usize],
 ) -> Option<Obstacle<'a>> {
-    let (at, execution) = (question.moment.at, &trace.execution);
-    let open = Vec::from_iter(execution.waits_at(at));
-    let own = || open.iter().copied().filter(|wait| nodes.contains(&execution.threads[wait.thread].node));
-    if let Some(blocked) = own().find(|wait| is_blocked(wait, at)) {
-        let holder = |wait: &&Wait| {
-            open.iter()
-                .copied()
-                .find(|other| Some(other.thread) == wait.holder.as_ref().map(|(holder, _)| *holder))
-        };
-        return std::iter::successors(Some(blocked), holder).take(open.len()).last().map(Obstacle::Blocking);
+    let at = question.moment.at;
+    let open: Vec<&Wait> = trace.execution.waits_at(at).collect();
+    let own = || open.iter().copied().filter(|wait| nodes.contains(&node_of(trace, wait)));
+    if let Some(mut wait) = own().find(|wait| is_blocked(wait, at)) {
+        // The holders may form a cycle.
+        for _ in 1..open.len() {
+            let Some(holder) = open.iter().find(|other| Some(other.thread) == holder_of(wait)) else { break };
+            wait = holder;
+        }
+        return Some(Obstacle::Blocking(wait));
     }
-    let is_pending =
-        |wait: &&Wait| execution.threads[wait.thread].spawned_at.is_none() && wait.since + LONG <= at;
-    own().find(is_pending).map(Obstacle::Pending)
+    let callees = own().filter(|wait| trace.execution.threads[wait.thread].spawned_at.is_none());
+    let oldest = callees.min_by_key(|wait| pending_since(trace, wait))?;
+    (pending_since(trace, oldest) + LONG <= at).then_some(Obstacle::Pending(oldest))
 }
 
 /// True for the wait of a thread that a service has spawned.
@@ -175,9 +213,10 @@ fn is_services(trace: &Trace, wait: &Wait) -> bool {
 }
 
 fn urgency(trace: &Trace, question: Question<'_>, wait: &Wait, memory: &Memory) -> Urgency {
-    let (execution, thread) = (&trace.execution, &trace.execution.threads[wait.thread]);
+    let execution = &trace.execution;
+    let thread = &execution.threads[wait.thread];
     let is_rafts = wait.line.as_ref().is_some_and(|line| execution.is_rafts(line));
-    let job = thread.name.as_deref().and_then(Subject::of_thread).filter(|_| is_rafts);
+    let job = if is_rafts { thread.name.as_deref().and_then(Subject::of_thread) } else { None };
     let is_about_elections = question.subjects.first().is_none_or(|&first| first <= Subject::Timer);
     let is_first_call = || {
         execution
@@ -208,18 +247,30 @@ fn wait_chain(
     at: Duration,
     listed: &mut Vec<usize>,
 ) -> Vec<Row> {
-    let (mut rows, mut next, mut others) = (Vec::new(), Some(alike[0]), alike.len() - 1);
+    let mut rows = Vec::new();
+    let mut next = Some(alike[0]);
     while let Some(wait) = next.take().filter(|wait| !listed.contains(&wait.thread)) {
         listed.push(wait.thread);
-        let more = match std::mem::take(&mut others) {
-            0 => String::new(),
-            others => format!(" ({} such threads)", others + 1),
+        let mut text = match wait.kind {
+            // A deadlock ends the run at once.
+            WaitKind::Lock if wait.since == at => {
+                format!("{} is waiting for a lock", thread_name(trace, wait.thread))
+            }
+            _ => format!("{} has {}", thread_name(trace, wait.thread), waited(trace, wait, at - wait.since)),
         };
-        let text =
-            format!("{} has {}{more}", thread_name(trace, wait.thread), waited(trace, wait, at - wait.since));
+        let pending = pending_since(trace, wait);
+        if pending + LONG <= wait.since {
+            text += &format!(", {} after its request arrived", span(at - pending));
+        }
+        if rows.is_empty() && alike.len() > 1 {
+            text += &format!(" ({} such threads)", alike.len());
+        }
         rows.push(thread_row(trace, wait.thread, text, wait.line.as_deref()));
         if let Some((holder, Some(line))) = &wait.holder {
-            let text = format!("held by '{}', locked at", trace.execution.threads[*holder].title());
+            let text = match *holder == wait.thread {
+                true => "which it already holds, locked at".into(),
+                false => format!("held by '{}', locked at", trace.execution.threads[*holder].title()),
+            };
             rows.push(located(trace, Level::Continuation, text, line).into());
             next = open.iter().copied().find(|other| other.thread == *holder);
         }
@@ -227,47 +278,51 @@ fn wait_chain(
     rows
 }
 
-/// A thread that the node started at its own start, and that has returned although it used to wait for work.
+/// The last thread to run a function that the node began at its own start, if all such threads have returned.
 pub(super) fn exited_thread(trace: &Trace, node: usize, at: Duration) -> Option<usize> {
-    let start = trace
-        .events
-        .iter()
-        .rfind(|event| event.node == node && event.at <= at && matches!(event.deed, EventKind::Started(_)));
-    let is_meant = |thread: &Thread| {
-        thread.node == node
-            && thread.has_exited
-            && thread.ended <= Some(at)
-            && thread.spawned_at.is_some()
-            && start.is_some_and(|start| thread.began.abs_diff(start.at) < LONG)
-            && trace.execution.waits_of(thread.last_wait).all(|wait| wait.kind != WaitKind::Reply)
-    };
-    // The first to exit closes the channels of the others.
-    let exited = trace.execution.threads.iter().enumerate().filter(|(_, thread)| is_meant(thread));
-    exited.min_by_key(|(_, thread)| thread.ended).map(|(serial, _)| serial)
+    let threads = &trace.execution.threads;
+    let mut own = trace.events.iter().filter(|event| event.node == node && event.at <= at);
+    let start = own.rfind(|event| matches!(event.deed, EventKind::Started(_)))?.at;
+    let mut by_function: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+    for (serial, thread) in threads.iter().enumerate() {
+        if thread.node == node && thread.spawned_at.is_some() && (start..=at).contains(&thread.began) {
+            by_function.entry(thread.title()).or_default().push(serial);
+        }
+    }
+    let mut exits = Vec::new();
+    for serials in by_function.into_values() {
+        let first = &threads[serials[0]];
+        let is_for_a_call =
+            trace.execution.waits_of(first.last_wait).any(|wait| wait.kind == WaitKind::Reply);
+        let have_exited =
+            serials.iter().all(|&serial| threads[serial].has_exited && threads[serial].ended <= Some(at));
+        if first.began < start + LONG && !is_for_a_call && have_exited {
+            exits.extend(serials.into_iter().max_by_key(|&serial| threads[serial].ended));
+        }
+    }
+    // The first function to end closes the channels of the others.
+    exits.into_iter().min_by_key(|&serial| (threads[serial].ended, serial))
 }
 
-fn exit_row(trace: &Trace, serial: usize) -> Row {
-    let thread = &trace.execution.threads[serial];
+/// The row for a node's [`exited_thread`], with its last statement if that is known.
+fn exit_row(trace: &Trace, node: usize, at: Duration) -> Option<Row> {
+    let execution = &trace.execution;
+    let serial = exited_thread(trace, node, at)?;
     let text =
-        format!("{} exited at {}", thread_name(trace, serial), seconds(thread.ended.unwrap_or_default()));
-    let path =
-        trace.execution.activations.iter().rfind(|one| one.thread == serial).filter(|one| !one.is_truncated);
-    match path.and_then(|activation| trace.execution.paths[activation.path].last()) {
-        Some(&last) => {
-            thread_row(trace, serial, format!("{text}, after"), Some(&trace.execution.statements[last].line))
-        }
-        None => thread_row(trace, serial, format!("{text}; spawned by"), thread.spawned_at.as_deref()),
-    }
+        format!("{} exited at {}", thread_name(trace, serial), seconds(execution.threads[serial].ended?));
+    let activation =
+        execution.activations.iter().rfind(|one| one.thread == serial).filter(|one| !one.is_truncated);
+    let last = activation.and_then(|activation| execution.paths[activation.path].last());
+    Some(thread_row(trace, serial, text, last.map(|&last| &*execution.statements[last].line)))
 }
 
 fn memory_at(trace: &Trace, node: usize, at: Duration) -> Memory {
     let mut memories = Memories::new(trace);
-    trace
-        .updates
-        .iter()
-        .take_while(|update| update.at <= at)
-        .filter(|update| update.node == node)
-        .for_each(|update| memories.apply(update));
+    for update in trace.updates.iter().take_while(|update| update.at <= at) {
+        if update.node == node {
+            memories.apply(update);
+        }
+    }
     std::mem::take(memories.of(node))
 }
 
@@ -288,20 +343,24 @@ fn backlog(trace: &Trace, node: usize, at: Duration, memory: &Memory) -> Option<
         trace.names[node],
         log.last()
     );
-    text.extend(memory.commit.map(|commit| format!("; its commit index is {commit}")));
+    if let Some(commit) = memory.commit {
+        text += &format!("; its commit index is {commit}");
+    }
     (delivered < log.last()).then(|| Detail::new(Level::Top, text).about(node).into())
 }
 
 /// The section with the threads that sent a service its last two messages, and one that is still trying.
 pub(super) fn delivering_threads(trace: &Trace, question: Question<'_>, node: usize) -> Option<Section> {
-    let (at, execution) = (question.moment.at, &trace.execution);
+    let at = question.moment.at;
+    let execution = &trace.execution;
     let mut deliveries = (0..trace.events.len()).rev().filter(|&index| {
         let event = &trace.events[index];
         event.node == node
             && event.at <= at
             && matches!(event.deed, EventKind::Applied { .. } | EventKind::AppliedSnapshot(_))
     });
-    let (last, previous) = (deliveries.next()?, deliveries.next());
+    let last = deliveries.next()?;
+    let previous = deliveries.next();
     let sender = trace.origin(last).sender;
     let thread = execution.threads.get(sender)?;
     let mut rows = Vec::new();
@@ -323,9 +382,8 @@ pub(super) fn delivering_threads(trace: &Trace, question: Question<'_>, node: us
             && other.node == node
             && (wait.kind == WaitKind::FullChannel || other.title() == thread.title())
     };
-    let rivals = Vec::from_iter(execution.waits_at(at).filter(is_rival));
-    if !rivals.is_empty() {
-        rows.extend(wait_chain(trace, &rivals[..1], &[], at, &mut Vec::new()));
+    if let Some(rival) = execution.waits_at(at).find(is_rival) {
+        rows.extend(wait_chain(trace, &[rival], &[], at, &mut Vec::new()));
     }
     Some(Section::new(SectionKind::Threads, "that sent the service its last messages", rows))
 }

@@ -127,10 +127,14 @@ impl VariableRecorder {
         if is_apply || matches!(what, What::Delivered(_) | What::Unanswered { .. }) {
             self.world.set_cause(serial as u32);
         }
-        if let What::NodeCrashed { node, .. } = what
-            && let Ok(mut values) = self.values.try_borrow_mut()
-        {
-            values.retain(|(of, _), _| *of != node.0 as usize);
+        let Ok(mut values) = self.values.try_borrow_mut() else { return };
+        match what {
+            // A crash in a save interrupts a borrow. Its changes are found when the thread unwinds, and releases its lock.
+            What::NodeCrashed { node, .. } => {
+                values.retain(|(of, _), value| *of != node.0 as usize || value.pending.is_some())
+            }
+            What::NodeStarted { node, .. } => values.retain(|(of, _), _| *of != node.0 as usize),
+            _ => {}
         }
     }
 

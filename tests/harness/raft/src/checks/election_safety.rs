@@ -169,14 +169,13 @@ impl JustifiedWin {
                 _ => return Ok(()),
             },
         };
+        // Its own vote is assumed, although it may never have been a candidate.
+        let voters =
+            if granted == [leader] { "no other server".into() } else { format!("{} only", names(granted)) };
         Err(Violation::new(
             rule,
             format!("the leader of term {term} has {needed}"),
-            format!(
-                "S{leader} sent {} as leader of term {term} with votes from {} only",
-                request.kind(),
-                names(granted)
-            ),
+            format!("S{leader} sent {} as leader of term {term} with votes from {voters}", request.kind()),
         ))
     }
 }

@@ -111,8 +111,12 @@ impl Work<'_> {
         todo.map(|todo| (format!("{}:{}", todo.path, todo.line), &*todo.text))
     }
 
-    /// What else the run that reached a `todo!` has shown, unless the files have changed since.
+    /// What else the run that reached a `todo!` has shown, unless the files have changed since. Before the test's task is
+    /// started, that would read like a bug in the task just finished.
     fn notes(&self, test: &Test) -> &[String] {
+        if !self.last.is_task_started(self.catalog, test) {
+            return &[];
+        }
         let last = self.last.tests.get(&test.id).filter(|last| self.is_fresh(test.lab(), last));
         last.map_or(&[], |last| &last.notes)
     }

@@ -88,7 +88,7 @@ impl Life {
             (shown.len() < effective.len() || (self.abnormal.is_some() && !futile.is_empty()))
                 .then(|| format!("; {} of {} attempts", shown.len(), attempts.len())),
         );
-        title.extend(self.abnormal.map(|_| "; > is abnormal"));
+        title.extend(self.abnormal.map(|_| "; > marks the unexpected one"));
         Section::new(SectionKind::Events, title, rows.collect())
     }
 

@@ -7,7 +7,7 @@ use super::replicas::{Delivery, Input};
 use super::{Case, code};
 use crate::analysis::evidence::waiting_thread;
 use crate::analysis::focus::exchange;
-use crate::analysis::threads::{Obstacle, obstacle};
+use crate::analysis::threads::{Obstacle, obstacle, pending_since};
 use crate::execution::WaitKind;
 use crate::requests::Reply;
 
@@ -33,7 +33,9 @@ impl Case<'_> {
         let tried =
             BTreeSet::from_iter(recent.iter().map(|&send| receiver(send)).filter(|&to| trace.is_server(to)));
         let handler = match waiting {
-            Some(Obstacle::Pending(wait)) if wait.since + LONG <= self.question.moment.at => Some(wait),
+            Some(Obstacle::Pending(wait)) if pending_since(trace, wait) + LONG <= self.question.moment.at => {
+                Some(wait)
+            }
             _ => None,
         };
         let arrival =

@@ -94,7 +94,9 @@ impl CallOutline {
     }
 
     fn is_routine(&self, row: usize) -> bool {
-        self.rows[row].kind() == StatementKind::Routine && !self.has_changes(row)
+        self.rows[row].kind() == StatementKind::Routine
+            && self.rows[row].remarks.is_empty()
+            && !self.has_changes(row)
     }
 
     /// True if a later iteration has run the same statement, and this one has changed nothing.

@@ -76,6 +76,10 @@ impl<'a> Statement<'a> {
             _ if is_whole && self.row.kind() == StatementKind::Refutable => {
                 if outcome == "true" { "matches" } else { "no match" }.into()
             }
+            // The guard of an arm is not part of the row's code.
+            Some(comparison) if self.values(SiteKind::Arm).next().is_some() => {
+                format!("{} is {outcome} ({comparison})", self.quoted(condition))
+            }
             Some(comparison) => format!("{comparison} is {outcome}"),
             None if is_whole => outcome.clone(),
             None => format!("{} is {outcome}", self.quoted(condition)),
