@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use labkv::{ClientId, Write, WrongLeader};
 use labrpc::Request;
+use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize};
 
 use crate::config::ShardId;
@@ -44,7 +45,7 @@ pub struct Mismatch {
 }
 
 /// Identifies one attempt to commit a transaction.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 pub struct TransactionId {
     /// The coordinator.
     pub client: ClientId,
@@ -155,6 +156,20 @@ impl Debug for Operation {
             Operation::Write(key, Write::Put(value)) => write!(f, "Put({key:?}, {value:?})"),
             Operation::Write(key, Write::Append(value)) => write!(f, "Append({key:?}, {value:?})"),
         }
+    }
+}
+
+impl Serialize for TransactionId {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        // Among watched variables, an ID looks as it does in messages.
+        if serializer.is_human_readable() && labrpc::watching::is_formatting() {
+            return serializer.collect_str(&format_args!("{self:?}"));
+        }
+        let mut fields = serializer.serialize_struct("TransactionId", 3)?;
+        fields.serialize_field("client", &self.client)?;
+        fields.serialize_field("number", &self.number)?;
+        fields.serialize_field("primary", &self.primary)?;
+        fields.end()
     }
 }
 

@@ -8,7 +8,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use labrpc::{Acted, Body, Event, Leg, Message, NodeId, Observer, What, World};
-use labtrace::requests::ServiceMessage;
+use labtrace::requests::{ServiceMessage, message_name};
 use labtrace::{Direction, EventKind, Message as TracedMessage, Outline, Payload, Saved, Stall, Writer};
 use parking_lot::Mutex;
 
@@ -187,8 +187,8 @@ fn enter(trace: &mut Writer, decoder: &Decoder, event: &Event<'_>, text: &mut St
 fn sent(trace: &mut Writer, decoder: &Decoder, event: &Event<'_>, message: &Message<'_>, text: &str) {
     let (from, to) = (place(message.from.node), place(message.to));
     let parcel = |said| {
-        let (call, kind) = (message.call, message.kind);
-        TracedMessage { call, to, kind, way: Direction::Request, said, lost: None }
+        let kind = message_name(message.kind);
+        TracedMessage { call: message.call, to, kind, way: Direction::Request, said, lost: None }
     };
     if message.leg == Leg::Request {
         let outline = message.body.and_then(decoder.request);

@@ -21,6 +21,28 @@ const LINES_BEFORE: usize = 4;
 /// The number of changes to the network that are shown.
 const NETWORK_CHANGES: usize = 2;
 
+/// Keeps only the first and the last of a step that was retried many times. Also returns how often it occurred, by the time and
+/// the node of the last.
+fn without_retries<'a>(notes: &[&'a Note]) -> (Vec<&'a Note>, BTreeMap<(Duration, NodeId), usize>) {
+    let mut alike: BTreeMap<(&str, &str), Vec<usize>> = BTreeMap::new();
+    for (index, note) in notes.iter().enumerate() {
+        if matches!(note.topic, Topic::Attempt(_) | Topic::Move(_) | Topic::InstalledAgain(_)) {
+            alike.entry((&note.who, &note.what)).or_default().push(index);
+        }
+    }
+    let mut kept: Vec<Option<&Note>> = notes.iter().copied().map(Some).collect();
+    let mut counts = BTreeMap::new();
+    for indexes in alike.values().filter(|indexes| indexes.len() > 2) {
+        let last = indexes.len() - 1;
+        for &index in &indexes[1..last] {
+            kept[index] = None;
+        }
+        let Note { at, node, .. } = notes[indexes[last]];
+        counts.insert((*at, *node), indexes.len());
+    }
+    (kept.into_iter().flatten().collect(), counts)
+}
+
 impl CallLog {
     /// Ends the run with a violation about a shard or, if `shard` is `None`, about the configuration log.
     pub(super) fn fail(&self, mut violation: Violation, shard: Option<ShardId>) -> ! {
@@ -83,6 +105,7 @@ impl CallLog {
         servers: &[(NodeId, Duration)],
         label: impl Fn(Topic) -> Option<String>,
     ) -> Timeline {
+        let (shown, counts) = without_retries(shown);
         // Consecutive crashes share a line, as do repeated events.
         let rows: Vec<&[&Note]> = shown
             .chunk_by(|one, next| one.what == next.what && (one.topic == Topic::Crash || one.who == next.who))
@@ -98,10 +121,12 @@ impl CallLog {
             let event = events.iter().rposition(|event| (event.at, event.node) == (*at, node.0 as usize));
             let is_lost =
                 event.and_then(|event| events[event].message()).is_some_and(|parcel| parcel.lost.is_some());
+            let retries = counts.get(&(row[row.len() - 1].at, *node)).copied().unwrap_or(0);
             let what = match label(*topic) {
                 Some(operation) if is_lost => format!("{what}, reply lost, {operation}"),
                 Some(operation) => format!("{what}, {operation}"),
                 None if !(first..first + most).contains(&place) => continue,
+                None if retries > 0 => format!("{what} ({} in all)", times(retries)),
                 None if others.is_empty() => what.clone(),
                 None if *topic == Topic::Crash => format!("{what}, followed by {others}"),
                 None => format!("{what} ({})", times(row.len())),

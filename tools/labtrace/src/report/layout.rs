@@ -90,6 +90,7 @@ fn label(kind: SectionKind) -> &'static str {
         SectionKind::Setup => "setup",
         SectionKind::Warning => "warning",
         SectionKind::Threads => "threads",
+        SectionKind::Context => "context",
         SectionKind::Time => "time",
         SectionKind::WakeUp => "wake-up",
         SectionKind::Faults => "faults",

@@ -100,6 +100,8 @@ pub enum SectionKind {
     Setup,
     Stack,
     Threads,
+    /// What else a check knows, such as the requests that a blocked client has sent.
+    Context,
     Time,
     Faults,
     Steps,

@@ -97,3 +97,12 @@ impl Reply {
         !matches!(self, Reply::WrongLeader | Reply::NotHere)
     }
 }
+
+/// The name that the book and `Debug` use for a kind of message, such as `Freeze` for `FreezeShard`.
+pub fn message_name(kind: &str) -> &str {
+    match kind {
+        "FreezeShard" | "InstallShard" | "DeleteShard" => kind.trim_end_matches("Shard"),
+        "PrepareTxn" | "DecideTxn" | "ResolveTxn" => kind.trim_end_matches("Txn"),
+        _ => kind,
+    }
+}

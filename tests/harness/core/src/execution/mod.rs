@@ -11,6 +11,7 @@ use std::time::Duration;
 use labrpc::ThreadRole;
 use labrpc::watching::{self, Provenance, ThreadAt, ThreadEvent, source_file, source_line};
 use labtrace::execution::{Execution, Location, Origin, SourceFile, Thread, Wait, WaitKind, Waker};
+use labtrace::requests::message_name;
 
 pub(crate) use self::statements::{Assignment, Mark, Now};
 use crate::source_files::{Part, hash_of, is_in_module, is_students, part_of};
@@ -110,7 +111,7 @@ impl ExecutionRecorder {
                 let waker = parent.map(|parent| self.waker(parent));
                 let name = match role {
                     ThreadRole::Named(name) => Some(name.into()),
-                    ThreadRole::Handler(kind) => Some(format!("{kind} handler").into()),
+                    ThreadRole::Handler(kind) => Some(format!("{} handler", message_name(kind)).into()),
                     _ => None,
                 };
                 let spawned_at = waker.as_ref().and_then(|parent| parent.line.clone());

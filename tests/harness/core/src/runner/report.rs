@@ -114,7 +114,8 @@ pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: R
     let class = violation.rule.class;
     let is_judged = !matches!(class, Class::NotStarted | Class::NotJudged | Class::KitFault);
     let anomalies = details.analysis.filter(|_| is_judged).map_or(&[][..], |analysis| &analysis.anomalies);
-    let mut observed = observed(violation, anomalies);
+    let (seen, context) = split_context(violation);
+    let mut observed = observed(seen, violation.details.is_laid_out, anomalies);
     observed.extend((class == Class::KitFault).then(|| sentence(kit_panics::NOT_YOUR_BUG)));
     observed.extend((is_judged && details.is_in_races).then(|| sentence(race_phase(test))));
     let mut report = Report {
@@ -129,6 +130,9 @@ pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: R
     }
     report.add(SectionKind::Checked, violation.rule.to_string());
     report.add(SectionKind::Expected, &violation.expected);
+    if !context.is_empty() {
+        report.sections.push(Section::new(SectionKind::Context, "", context.lines().map(sentence).collect()));
+    }
     for warning in &details.warnings[details.warnings.len().saturating_sub(WARNINGS_MAX)..] {
         report.add(SectionKind::Warning, format!("at {}s, {}", seconds(warning.at), warning.summary()));
     }
@@ -144,6 +148,14 @@ pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: R
     report
 }
 
+/// What happened, and the context that follows a blank line in the text of a timeout.
+fn split_context(violation: &Violation) -> (&str, &str) {
+    match violation.seen.split_once("\n\n") {
+        Some(parts) if symptom(violation) == Symptom::Timeout => parts,
+        _ => (&violation.seen, ""),
+    }
+}
+
 fn race_phase(test: &Test) -> &'static str {
     match test.is_checkpoint {
         true => "The task's own rule has passed on this seed. This is the test's race phase.",
@@ -154,8 +166,8 @@ fn race_phase(test: &Test) -> &'static str {
 /// The observed behaviour, with the anomalies before any indented list, such as a list of blocked threads.
 ///
 /// `Violation::seen` is released as text, so only indentation marks such a list.
-fn observed(violation: &Violation, anomalies: &[String]) -> Vec<Row> {
-    let (mut lines, is_laid_out) = (Vec::from_iter(violation.seen.lines()), violation.details.is_laid_out);
+fn observed(seen: &str, is_laid_out: bool, anomalies: &[String]) -> Vec<Row> {
+    let mut lines: Vec<&str> = seen.lines().collect();
     let listed = lines.iter().rev().take_while(|line| line.starts_with(' ') && !is_laid_out).count();
     let omitted = format!("  and {} more", listed.saturating_sub(LISTED_MAX));
     if listed > LISTED_MAX {

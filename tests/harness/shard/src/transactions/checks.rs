@@ -12,6 +12,7 @@ use labshard::shard_of;
 use labshard::transactions::{DecideArgs, Decision, Operation, PrepareArgs, ResolveArgs, Served, Vote};
 
 use super::attempts::{Attempt, Decisions, Phase, TransactionRequest};
+use super::report::attempt_name;
 use crate::call_log::{Answer, CallLog, ok_in};
 
 impl CallLog {
@@ -82,7 +83,7 @@ impl CallLog {
             let why = format!(
                 "shard {shard} has not acknowledged the Resolve of {}.\nThe new attempt's decision may replace the old \
                  one, which a recovery on shard {shard} would still need.",
-                self.attempt_name(previous)
+                attempt_name(previous)
             );
             let expected = "every Resolve is retried until it is executed, before the next Prepare";
             self.fail_request(
@@ -162,7 +163,7 @@ impl CallLog {
         if (first != decision || !is_proposed)
             && !(has_moved_on && (decision == Decision::Abort || is_proposed))
         {
-            let (server, name) = (self.name(message.from.node), self.attempt_name(request.id));
+            let (server, name) = (self.name(message.from.node), attempt_name(request.id));
             let why = match first == decision {
                 true => "no client has proposed that".into(),
                 false => format!("its shard had already replied {first:?}"),

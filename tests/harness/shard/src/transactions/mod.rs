@@ -13,6 +13,7 @@ mod report;
 mod script;
 mod workload;
 
+use self::report::attempt_name;
 use std::cell::{Ref, RefCell};
 use std::time::Duration;
 
@@ -129,7 +130,7 @@ impl ShardCluster {
             .context
             .wait_until(SHARD_CALL_WITHIN, Duration::from_millis(10), || missing().is_none());
         if let Some((id, shard)) = missing() {
-            let name = self.call_log.attempt_name(id);
+            let name = attempt_name(id);
             let seen = format!("`transact` returned, but {name} was never resolved on shard {shard}");
             let expected = "Resolve after every Prepare, whatever the vote, retried until it is executed";
             self.call_log.context.involve(rule::ATTEMPT_IS_RESOLVED, [client.node]);

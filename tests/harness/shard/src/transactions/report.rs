@@ -7,33 +7,32 @@ use harness_core::{Details, Timeline, Violation, abbreviated, rule};
 use labrpc::{Message, NodeId};
 use labshard::transactions::{Decision, TransactionId, Vote};
 use labshard::{SHARDS, ShardId, shard_of};
+use labtrace::variables::abridged;
 use labtxn::Witness;
 
 use super::attempts::{Attempt, Decisions, Phase, TransactionRequest};
 use crate::call_log::{CallLog, Note, Topic};
 
+/// The width to which a call and its result are abridged.
+const CALL_WIDTH: usize = 200;
+
 /// The number of events that a report shows.
 const LINES: usize = 24;
 
+/// An attempt has the name that the student's code prints for its ID, such as `c1/3`.
+pub(super) fn attempt_name(id: TransactionId) -> String {
+    format!("{id:?}")
+}
+
 /// Notes for the timeline. Diagrams label each event with the word in backticks.
 impl CallLog {
-    /// An attempt's coordinator and number: `C0/3`.
-    pub(super) fn attempt_name(&self, id: TransactionId) -> String {
-        match self.observed().attempts.borrow().all.get(&id) {
-            Some(attempt) => {
-                format!("{}/{}", self.actor(attempt.coordinator.node).replace("the ", ""), id.number)
-            }
-            None => format!("{id:?}"),
-        }
-    }
-
     pub(super) fn note_vote(&self, message: &Message<'_>, request: TransactionRequest, vote: &Vote) {
         self.note_step(message, request, || match vote {
             Vote::Yes(_) => {
                 format!("votes `Yes` on {}", self.keys_on(request.id, request.shard).join(", "))
             }
             Vote::No(mismatch) => format!("votes `No` on {:?}", mismatch.key),
-            Vote::Locked(holder) => format!("votes `Locked` by {}", self.attempt_name(*holder)),
+            Vote::Locked(holder) => format!("votes `Locked` by {}", attempt_name(*holder)),
             Vote::Stale => "votes `Stale`".into(),
         });
     }
@@ -70,7 +69,7 @@ impl CallLog {
 
     fn note_step(&self, message: &Message<'_>, request: TransactionRequest, what: impl FnOnce() -> String) {
         self.note(message, Topic::Attempt(request.id), || {
-            format!("{}: shard {} {}", self.attempt_name(request.id), request.shard, what())
+            format!("{}: shard {} {}", attempt_name(request.id), request.shard, what())
         });
     }
 
@@ -86,7 +85,7 @@ impl CallLog {
         match vote {
             Vote::Yes(_) => "Yes".into(),
             Vote::No(mismatch) => format!("No on {:?}", mismatch.key),
-            Vote::Locked(holder) => format!("Locked by {}", self.attempt_name(*holder)),
+            Vote::Locked(holder) => format!("Locked by {}", attempt_name(*holder)),
             Vote::Stale => "Stale".into(),
         }
     }
@@ -102,7 +101,7 @@ impl CallLog {
         violation: Violation,
         attempts: &[TransactionId],
     ) -> ! {
-        let (name, TransactionRequest { phase, shard, .. }) = (self.attempt_name(request.id), request);
+        let (name, TransactionRequest { phase, shard, .. }) = (attempt_name(request.id), request);
         self.note(message, Topic::Attempt(request.id), || {
             format!("{name}: sends `{phase:?}` to shard {shard}")
         });
@@ -117,8 +116,8 @@ impl CallLog {
         self.context.end_run(violation)
     }
 
-    /// Like [`CallLog::fail_transaction`], for a call that these attempts keep from returning. They come first, because
-    /// they say more than the `requests` that the call has sent.
+    /// Like [`CallLog::fail_transaction`], for a call that these attempts keep from returning. The `requests` that
+    /// the call has sent say less, so they follow a blank line, and a report shows them further down.
     pub(crate) fn fail_blocked(
         &self,
         mut violation: Violation,
@@ -131,7 +130,7 @@ impl CallLog {
         drop(all);
         locked.into_iter().for_each(|shard| self.context.trace().lock().failed_shard(shard));
         self.add_attempts(&mut violation, attempts);
-        violation.seen += requests;
+        violation.seen += &format!("\n{requests}");
         self.context.end_run(violation)
     }
 
@@ -140,7 +139,7 @@ impl CallLog {
         let coordinator =
             self.observed().attempts.borrow().all.get(&request.id).map(|attempt| attempt.coordinator.node);
         match coordinator.filter(|&node| node != request.by.node) {
-            Some(_) => format!("{request} of attempt {}", self.attempt_name(request.id)),
+            Some(_) => format!("{request} of attempt {}", attempt_name(request.id)),
             None => request.to_string(),
         }
     }
@@ -193,7 +192,7 @@ impl CallLog {
             lines.push(format!(
                 "#{} from {from:.3} s {until}: {name} {}",
                 call + 1,
-                shortened(&record.text())
+                abridged(&record.text(), CALL_WIDTH)
             ));
             end = end.max(returned.unwrap_or(record.invoked.at));
         }
@@ -248,7 +247,9 @@ impl CallLog {
             }
         };
         let participants = Vec::from_iter(attempt.participants.iter().map(participant)).join("; ");
-        let mut text = format!("Attempt {} of #{}: {participants}.", self.attempt_name(id), attempt.call + 1);
+        let coordinator = self.actor(attempt.coordinator.node);
+        let mut text =
+            format!("Attempt {id:?} of {coordinator}'s call #{}: {participants}.", attempt.call + 1);
         if let Some((decision, node)) = attempt.decision {
             text += &format!(" Its primary, shard {}, replied {decision:?} to {}.", id.primary, by(node));
         }
@@ -268,7 +269,10 @@ impl CallLog {
     fn attempts_timeline(&self, ids: &[TransactionId], end: Duration) -> Timeline {
         let (notes, attempts) = (self.notes.borrow(), self.observed().attempts.borrow());
         let involved = || ids.iter().map(|id| &attempts.all[id]);
-        let is_own = |note: &&Note| matches!(note.topic, Topic::Attempt(id) if ids.contains(&id));
+        // A faulty client may send an attempt's ID with another primary.
+        let is_meant =
+            |id: TransactionId| ids.iter().any(|own| own.client == id.client && own.number == id.number);
+        let is_own = |note: &&Note| matches!(note.topic, Topic::Attempt(id) if is_meant(id));
         let begun = notes.iter().find(is_own).map_or(end, |note| note.at);
         let is_shown = |note: &&Note| match note.topic {
             _ if !(begun..=end).contains(&note.at) => false,
@@ -287,26 +291,5 @@ impl CallLog {
         shard.into_iter().for_each(|shard| self.context.trace().lock().failed_shard(shard));
         let title = if ids.len() == 1 { "of this attempt" } else { "of these attempts" };
         self.lay_out(&shown, LINES, title.into(), &servers, |_| None)
-    }
-}
-
-/// Shortens each long list in a call's text to its last elements. Those are the ones that a cycle depends on.
-fn shortened(text: &str) -> String {
-    const KEPT: usize = 2;
-    let shorten = |part: &str| match part.rmatch_indices("x ").nth(KEPT - 1) {
-        Some((start, _)) if start > 0 && part.starts_with("x ") => format!("... {}", &part[start..]),
-        _ => part.into(),
-    };
-    Vec::from_iter(text.split('"').map(shorten)).join("\"")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::shortened;
-
-    #[test]
-    fn only_lists_of_more_than_two_elements_are_shortened() {
-        let text = r#"transact([Get("k1"), Get("k2")]) -> ["x 0 1 yx 0 2 yx 1 3 y", "x 0 4 yx 1 5 y"]"#;
-        assert_eq!(shortened(text), text.replace("x 0 1 y", "... "));
     }
 }

@@ -183,7 +183,7 @@ impl Picture<'_> {
     }
 }
 
-/// A message's name as used in the book, such as `Freeze` for `FreezeShard`.
+/// A message's name as used in the book, even in the trace of an earlier release.
 fn step_of<'a>(row: &'a Row<'_>) -> &'a str {
-    row.word().trim_end_matches("Shard")
+    labtrace::requests::message_name(row.word())
 }

@@ -74,7 +74,8 @@ class Sidebar {
         html("li", { "data-cause": causes.has(run.sending[event]), "data-proof": !number, "aria-current": event === view.event && "true" },
           html("button", { type: "button", class: "item", click: () => page.choose(event) },
             view.shardStory && number ? html("b", { class: "number" }, String(number)) : "",
-            html("small", {}, run.file.run.counts_lines ? view.timeInWords(run.at[event]) : seconds(run.at[event])), text))),
+            html("small", {}, run.file.run.counts_lines ? view.timeInWords(run.at[event]) : seconds(run.at[event])),
+            html("span", {}, ...(view.shardStory && number ? withCode(text) : [text]))))),
     ]);
     if (isNew) scrollToItem(list, list.querySelector("[aria-current]") ?? (page.source.isAtFailure ? list.lastElementChild : null));
   }
