@@ -6,10 +6,11 @@ use std::process::Command;
 
 use clap::{Args, value_parser};
 use labgrading::Test;
+use labgrading::internal::parse_ranges;
 
 use super::parse::parse_seed;
 use super::run_kind::RunKind;
-use super::select_run::{RecordedRun, find_test, last_failure, or_students, recorded};
+use super::select_run::{Kept, RecordedRun, find_test, last_failure, or_students, recorded};
 use crate::build::scenario::Subject;
 use crate::build::{self, Binaries, on_demand};
 use crate::error::Error;
@@ -56,9 +57,9 @@ pub struct PlayArguments {
     /// The seed. Default: that of the test's last failing run, or 1 for a new scenario.
     #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
     seed: Option<u64>,
-    /// Keep only these faults or model steps, numbered as in the report: 3,8,12.
-    #[arg(long, value_name = "N,...", value_delimiter = ',', num_args = 1, requires_all = ["seed", "run"])]
-    keep: Option<Vec<usize>>,
+    /// Keep only these faults or model steps, numbered as in the report: 3,8-12.
+    #[arg(long, value_name = "N,...", value_parser = parse_ranges, requires_all = ["seed", "run"])]
+    keep: Option<Vec<Kept>>,
     /// Listen on this port of 127.0.0.1. Default: any free port.
     #[arg(long, value_name = "N")]
     port: Option<u16>,
@@ -155,7 +156,7 @@ fn test_arguments(
     let catalog = students::catalog()?;
     let test = find_test(catalog, id)?;
     let (seed, keep) = match arguments.seed {
-        Some(seed) => (seed, arguments.keep.clone()),
+        Some(seed) => (seed, arguments.keep.as_ref().map(|lists| lists.concat())),
         None => last_failure(kit, test)?,
     };
     let Some(build) = build else {

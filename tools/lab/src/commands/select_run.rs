@@ -3,7 +3,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use clap::Args;
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
+use labgrading::internal::parse_ranges;
 use labgrading::{Catalog, RunRequest, SeedRange, Test};
 use labtrace::TraceFile;
 
@@ -19,32 +20,72 @@ use crate::run::{process, saved_grades};
 use crate::terminal::progress::Progress;
 
 /// The run to repeat.
-#[derive(Args, Debug)]
+#[derive(Debug)]
 pub struct RunArguments {
     /// The test, such as 2a::initial_election.
-    #[arg(value_name = "ID")]
     pub id: String,
     /// The seed. Default: the seed of the test's last failing run.
-    #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
     pub seed: Option<u64>,
-    /// Keep only these faults or model steps, numbered as in the report: 3,8,12.
-    #[arg(long, value_name = "N,...", value_delimiter = ',', num_args = 1, requires = "seed")]
+    /// The numbers of the faults or model steps to keep.
     pub keep: Option<Vec<usize>>,
 }
 
 /// A run that is either loaded from a trace file or reproduced.
-#[derive(Args, Debug)]
+#[derive(Debug)]
 pub struct RecordedRun {
     /// A test, such as 2a::initial_election, a trace file or a scenario.
-    #[arg(value_name = "ID or FILE")]
     pub run: String,
     /// The seed. Default: the seed of the test's last failing run.
-    #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
     pub seed: Option<u64>,
-    /// Keep only these faults or model steps, numbered as in the report: 3,8,12.
-    #[arg(long, value_name = "N,...", value_delimiter = ',', num_args = 1, requires = "seed")]
+    /// The numbers of the faults or model steps to keep.
     pub keep: Option<Vec<usize>>,
 }
+
+/// The numbers in one use of `--keep`.
+pub(super) type Kept = Vec<usize>;
+
+// The options of both types.
+#[derive(Args)]
+struct RunOptions {
+    /// The seed. Default: the seed of the test's last failing run.
+    #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
+    seed: Option<u64>,
+    /// Keep only these faults or model steps, numbered as in the report: 3,8-12.
+    #[arg(long, value_name = "N,...", value_parser = parse_ranges, requires = "seed")]
+    keep: Option<Vec<Kept>>,
+}
+
+/// Implements [`Args`] for one of those types. Deriving it cannot expand a range into several elements of `keep`.
+macro_rules! run_args {
+    ($arguments:ident, $name:ident, $value_name:literal, $help:literal) => {
+        impl Args for $arguments {
+            fn augment_args(command: Command) -> Command {
+                let name = Arg::new(stringify!($name)).required(true).value_name($value_name).help($help);
+                RunOptions::augment_args(command.arg(name))
+            }
+
+            fn augment_args_for_update(command: Command) -> Command {
+                Self::augment_args(command)
+            }
+        }
+
+        impl FromArgMatches for $arguments {
+            fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+                let RunOptions { seed, keep } = RunOptions::from_arg_matches(matches)?;
+                let $name = matches.get_one(stringify!($name)).cloned().unwrap_or_default();
+                Ok($arguments { $name, seed, keep: keep.map(|lists| lists.concat()) })
+            }
+
+            fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+                *self = Self::from_arg_matches(matches)?;
+                Ok(())
+            }
+        }
+    };
+}
+
+run_args!(RunArguments, id, "ID", "The test, such as 2a::initial_election");
+run_args!(RecordedRun, run, "ID or FILE", "A test, such as 2a::initial_election, a trace file or a scenario");
 
 /// A time range within a run.
 #[derive(Args, Debug)]
@@ -137,7 +178,7 @@ pub(super) fn last_failure(kit: &Kit, test: &Test) -> Result<(u64, Option<Vec<us
 /// The fault numbers that follow `--keep` in a run's options.
 fn kept_faults(options: &str) -> Option<Vec<usize>> {
     let numbers = options.split_whitespace().skip_while(|word| *word != "--keep").nth(1)?;
-    Some(numbers.split(',').filter_map(|number| number.parse().ok()).collect())
+    parse_ranges(numbers).ok()
 }
 
 pub(super) fn find_test<'a>(catalog: &'a Catalog, id: &str) -> Result<&'a Test, Error> {

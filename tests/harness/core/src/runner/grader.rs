@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::iter;
 
+use labgrading::internal::format_ranges;
 use labgrading::{FailureReport, Outcome, SeedRange, Warning};
 use labrpc::{Config, is_std_seeded};
 use labtrace::TraceFile;
@@ -361,12 +362,11 @@ impl Grader<'_> {
 
 /// The replay option that keeps only these faults of a storm.
 pub(super) fn keep_option(keep: Option<&[usize]>) -> String {
-    let numbers = |keep: &[usize]| keep.iter().map(usize::to_string).collect::<Vec<_>>().join(",");
     match keep {
         None => String::new(),
         // Faults are counted from 1, so 0 keeps none.
         Some([]) => " --keep 0".into(),
-        Some(keep) => format!(" --keep {}", numbers(keep)),
+        Some(keep) => format!(" --keep {}", format_ranges(keep)),
     }
 }
 
