@@ -51,14 +51,15 @@ impl Group {
 /// released [`Writer::add`](crate::Writer::add) and the harness's `Violation` take finished strings.
 pub fn renamed(text: &str, letter: char) -> String {
     let mut renamed = String::with_capacity(text.len());
-    for word in text.split_inclusive(|next: char| !next.is_alphanumeric()) {
-        match word.strip_prefix(PLAIN) {
-            Some(rest) if rest.starts_with(|next: char| next.is_ascii_digit()) => {
-                renamed.push(letter);
-                renamed.push_str(rest);
-            }
-            _ => renamed.push_str(word),
+    let mut copied = 0;
+    for (at, _) in text.match_indices(PLAIN) {
+        if !text[..at].ends_with(char::is_alphanumeric)
+            && text[at + 1..].starts_with(|next: char| next.is_ascii_digit())
+        {
+            renamed.push_str(&text[copied..at]);
+            renamed.push(letter);
+            copied = at + 1;
         }
     }
-    renamed
+    renamed + &text[copied..]
 }

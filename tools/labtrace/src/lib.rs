@@ -15,7 +15,7 @@
 //! report/                          a report as data, and its layout
 //! commands  requests               which request a log command contains, and what that request means
 //! row                              one event, as text
-//! memory  watching                 Raft's state among the watched variables, and how they are recorded
+//! memory  watching  gap            Raft's state among the watched variables, and how they are recorded
 //! causes  server_state  describe   each event's cause, its effect on the servers, and its description
 //! trace                            all events in order, and how they are recorded
 //! evidence                         what the events prove about a server, and what they leave open
@@ -38,6 +38,7 @@ mod evidence;
 #[doc(hidden)]
 pub mod execution;
 mod file;
+mod gap;
 mod groups;
 mod meaning;
 mod memory;
@@ -82,3 +83,9 @@ pub use self::commands::has_marks;
 pub use self::compat::*;
 #[doc(hidden)]
 pub use self::file::{Diagnosis, Path, steps as stored_steps};
+
+/// For the kit's own crates. Any release may change these items.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::gap::{FULL_TRACE, choose_gap, note_gap};
+}

@@ -1,6 +1,7 @@
 //! The events of a run, and the writer that records them.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -55,6 +56,8 @@ pub struct Trace {
     /// The changes to watched variables since the start of the run, in order.
     pub(crate) updates: Vec<Update>,
     pub(crate) watching: Watching,
+    /// When Raft's variables were not recorded.
+    pub(crate) gap: Range<Duration>,
     pub(crate) execution: Execution,
     pub(crate) requests: Requests,
     pub(crate) involved: Involvement,
@@ -173,11 +176,23 @@ impl Trace {
 
     /// The group of the server on a node.
     pub(crate) fn group_of(&self, node: usize) -> Option<Group> {
-        // This runs for every event, and most runs have no groups.
-        if self.names.get(node)?.as_bytes().first() == Some(&(PLAIN as u8)) {
+        // This runs for every event, and without optimization, which makes iterators slow.
+        let names = &self.names[..];
+        let letter =
+            |node: usize| if let [first, ..] = names[node].as_bytes() { *first as char } else { PLAIN };
+        if node == 0 || node > self.servers || node >= names.len() || letter(node) == PLAIN {
             return None;
         }
-        self.groups().find(|group| group.has(node))
+        let mut group = Group { letter: letter(node), first: node, servers: 1 };
+        while group.first > 1 && letter(group.first - 1) == group.letter {
+            group.first -= 1;
+        }
+        let mut end = node + 1;
+        while end <= self.servers && end < names.len() && letter(end) == group.letter {
+            end += 1;
+        }
+        group.servers = end - group.first;
+        Some(group)
     }
 
     /// The node of server 0 in the group of the server on `node`.

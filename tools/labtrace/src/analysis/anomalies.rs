@@ -11,6 +11,7 @@ use crate::describe::seconds;
 use crate::event::{Event, EventKind, Message, Payload, Term};
 use crate::outline::{Entries, Outline};
 use crate::server_state::Log;
+use crate::server_state::ServerStates;
 use crate::trace::Trace;
 
 /// A thread may still send a request shortly after its server has moved on to a higher term.
@@ -33,7 +34,8 @@ pub(super) fn anomalies(trace: &Trace, nodes: Range<usize>, at: Duration, is_sil
     let just_before = at.saturating_sub(Duration::from_nanos(1));
     let earlier = events.iter().filter(|event| event.at <= just_before);
     let since = earlier.filter_map(|event| end_of_fault(trace, event)).max().unwrap_or_default();
-    let search = Search { trace, events, since, just_before };
+    let states = if is_silence { trace.states_at(just_before) } else { None };
+    let search = Search { trace, events, since, states };
     let strongest = |find: &dyn Fn(usize) -> Option<Anomaly>| {
         nodes.clone().filter_map(find).max_by_key(|anomaly| anomaly.rank).map(|anomaly| anomaly.text)
     };
@@ -74,8 +76,8 @@ struct Search<'a> {
     events: &'a [Event],
     /// When a fault last began or ended.
     since: Duration,
-    /// The last moment before the failure.
-    just_before: Duration,
+    /// The servers' states at the last moment before the failure.
+    states: Option<ServerStates>,
 }
 
 impl<'a> Search<'a> {
@@ -248,7 +250,7 @@ impl<'a> Search<'a> {
 
     /// The peers of a server that were up and not partitioned from it just before the failure.
     fn reachable_from(&self, node: usize) -> Option<Vec<usize>> {
-        let states = self.trace.states_at(self.just_before)?;
+        let states = self.states.as_ref()?;
         let cut_off_from = states.get(node)?.known.cut_off_from;
         let peers = self.trace.group_of(node).map_or(1..self.trace.servers + 1, |group| group.nodes());
         let is_reachable = |&(number, peer): &(usize, usize)| {

@@ -91,6 +91,9 @@ fn last_write<'a>(
     let node = execution.threads[execution.activation(Some(at.activation))?.thread].node;
     let is_rafts = execution.is_rafts(&execution.statements[reader.statement].line);
     for update in trace.updates.iter().rev().filter(|update| update.node == node && update.at <= until) {
+        if is_rafts && !trace.has_no_gap(update.at, until) {
+            return None;
+        }
         if update.activation == Some(at.activation) && step_of_update(trace, update) >= Some(at) {
             continue;
         }

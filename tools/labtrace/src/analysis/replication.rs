@@ -233,11 +233,9 @@ fn indexes(trace: &Trace, leader: usize, follower: usize, at: Duration) -> Optio
     let texts = values
         .iter()
         .map(|(field, (value, _))| format!("{}[{key}] = {}", field.short_name(), abridged(value, 40)));
-    let text = format!(
-        "{} has {}, since {}",
-        trace.names[leader],
-        Vec::from_iter(texts).join(", "),
-        seconds(changed)
-    );
+    let mut text = format!("{} has {}", trace.names[leader], texts.collect::<Vec<_>>().join(", "));
+    if trace.has_no_gap(changed, at) {
+        text += &format!(", since {}", seconds(changed));
+    }
     Some(Detail::new(Level::Top, text).about(leader).into())
 }

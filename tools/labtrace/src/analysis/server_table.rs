@@ -45,7 +45,11 @@ pub(super) fn server_table(trace: &Trace, group: Group, at: Duration) -> Option<
         ("log", !has_commands || is_disks_log || is_real(|real| real.log.is_some())),
     ];
     let inferred = Vec::from_iter(columns.iter().filter(|(_, is_real)| !is_real).map(|(name, _)| *name));
-    let source = if trace.watching == Watching::On { "from their variables" } else { "as last watched" };
+    let source = if trace.watching == Watching::On && trace.gap.is_empty() {
+        "from their variables"
+    } else {
+        "as last watched"
+    };
     let title = match &inferred[..] {
         [] => source.into(),
         ["term", "role", "vote", ..] => "inferred from their output; real values may differ".into(),

@@ -43,7 +43,8 @@ pub(super) fn last_write(
     node: usize,
     at: Duration,
 ) -> Option<Evidence> {
-    let own = since_start(trace, node, at);
+    let mut own = since_start(trace, node, at);
+    own.retain(|update| trace.has_no_gap(update.at, at));
     let (initial, later) = own.split_at(usize::from(own.first()?.is_initial));
     if let Some((update, write)) = last_among(trace, question, later) {
         return writer(trace, "last changed", update, write);

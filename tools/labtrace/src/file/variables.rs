@@ -19,7 +19,8 @@
 //! | `begins` | 1 for the first write of an update, or 2 if that has a server's initial values; otherwise 0 |
 //! | `origin` | optional: an index into `origins`, which have the statements that may have made the write, and its path |
 //!
-//! The optional `variables.meanings` says for each field which of Raft's variables it is, if any.
+//! The optional `variables.meanings` says for each field which of Raft's variables it is, if any. The optional
+//! `variables.gap_us` has the two times between which Raft's variables were not recorded.
 
 use std::mem;
 use std::sync::Arc;
@@ -45,6 +46,8 @@ pub(super) struct Sources {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Variables {
     pub(super) watching: Watching,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    gap_us: Option<[u64; 2]>,
     fields: Vec<Field>,
     threads: Vec<String>,
     texts: Vec<String>,
@@ -117,6 +120,7 @@ pub(super) fn of(trace: &Trace, exact: Vec<u8>, paths: &mut Paths) -> (Option<So
     let meanings = fields.1.iter().map(|field| Some(format!("{:?}", meaning(field)?))).collect();
     let variables = Variables {
         watching,
+        gap_us: (!trace.gap.is_empty()).then(|| [trace.gap.start, trace.gap.end].map(micros)),
         fields: fields.1,
         threads: threads.1,
         texts: texts.1,

@@ -28,6 +28,8 @@ pub(crate) struct ExecutionRecorder {
     lines: BTreeMap<(u32, &'static str), Option<Location>>,
     /// By the address of a function's table.
     offsets: BTreeMap<usize, statements::Offsets>,
+    /// The last of those that was looked up. Most probes are in the same function as the one before.
+    last_offsets: Option<(usize, statements::Offsets)>,
     path_numbers: BTreeMap<Vec<usize>, usize>,
     /// The activations in progress, by thread.
     open: BTreeMap<usize, statements::Open>,

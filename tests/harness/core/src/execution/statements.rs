@@ -104,9 +104,16 @@ impl ExecutionRecorder {
 
     /// Adds a function's table to the execution, unless it is there.
     pub(super) fn offsets_of(&mut self, function: &'static watching::Function) -> Offsets {
+        let address = ptr::from_ref(function).addr();
+        if let Some((last, offsets)) = self.last_offsets
+            && last == address
+        {
+            return offsets;
+        }
         let Execution { functions, statements, sites, .. } = &self.execution;
         let next = Offsets { function: functions.len(), statement: statements.len(), site: sites.len() };
-        let known = *self.offsets.entry(ptr::from_ref(function).addr()).or_insert(next);
+        let known = *self.offsets.entry(address).or_insert(next);
+        self.last_offsets = Some((address, known));
         if known.function == next.function {
             self.note_file(function.file);
             let (Execution { functions, statements, sites, .. }, file) =

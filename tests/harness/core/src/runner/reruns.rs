@@ -1,5 +1,7 @@
 //! The diagnostic reruns of a recorded run, whose verdict is already settled.
 
+use std::env;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,6 +9,7 @@ use labgrading::Test;
 use labrpc::{Config, Recording, Turn};
 use labtrace::Trace;
 use labtrace::analysis::{Selection, Symptom, select};
+use labtrace::internal::{FULL_TRACE, choose_gap, note_gap};
 use labtrace::variables::Watching;
 use parking_lot::Mutex;
 
@@ -123,12 +126,23 @@ pub(super) fn diagnosed(run: RunSpec<'_>, config: Config, recorded: SeedRun, foc
         .map(|violation| question(violation, trace, run.scenario.style.is_script()));
     let Selection { activations, origin } = select(trace, question, focus);
     let budget = is_watched.then(|| Budget::new(recorded.steps, trace.added_by(focus)).around(origin));
-    let mut plans = vec![Inspection { budget, activations: activations.clone(), ..Inspection::default() }];
+    let is_timeout = question.is_some_and(|question| question.symptom == Symptom::Timeout);
+    let gap = if is_timeout && env::var_os(FULL_TRACE).is_none() {
+        choose_gap(trace, focus)
+    } else {
+        Range::default()
+    };
+    let mut plans = vec![Inspection {
+        budget,
+        gap: gap.clone(),
+        activations: activations.clone(),
+        ..Inspection::default()
+    }];
     if is_watched && !activations.is_empty() {
         // If a faulty `Debug` changes the run, either half may still succeed alone.
         plans.extend([
             Inspection { activations, ..Inspection::default() },
-            Inspection { budget, ..Inspection::default() },
+            Inspection { budget, gap: gap.clone(), ..Inspection::default() },
         ]);
     }
     let mut rerun = None;
@@ -147,6 +161,7 @@ pub(super) fn diagnosed(run: RunSpec<'_>, config: Config, recorded: SeedRun, foc
         ),
         rerun => trace.add_variables(rerun),
     }
+    note_gap(trace, gap);
     if is_watched && trace.watching() == Watching::Available && labrpc::is_std_seeded() {
         trace.set_watching(Watching::Failed);
     }

@@ -13,6 +13,7 @@ mod values;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
+use std::ops::Range;
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,6 +46,7 @@ pub(crate) struct VariableRecorder {
     trace: Arc<Mutex<Writer>>,
     /// `None` if values are not to be formatted, or no longer.
     budget: Cell<Option<Budget>>,
+    gap: Range<Duration>,
     values: RefCell<BTreeMap<(usize, ValueId), Value>>,
     execution: Arc<Mutex<ExecutionRecorder>>,
     /// The number of probes since the last wait or event.
@@ -85,6 +87,7 @@ impl VariableRecorder {
             world,
             trace,
             budget: Cell::new(inspection.budget),
+            gap: inspection.gap.clone(),
             formatter: ValueFormatter::new(inspection),
             values: RefCell::default(),
             execution,
@@ -179,6 +182,23 @@ impl VariableRecorder {
             );
         }
         let Some(value) = values.get_mut(&(node, access.id)) else { return true };
+        // A borrow from before the gap is still compared, so that its changes keep their line.
+        if value.kind == RAFT
+            && !is_new
+            && self.gap.contains(&self.world.now())
+            && value.pending.as_ref().is_none_or(|update| update.at >= self.gap.start)
+        {
+            if access.kind != AccessKind::Release {
+                value.since = None;
+                value.pending = Some(Update {
+                    after: self.trace.lock().added(),
+                    at: self.world.now(),
+                    node,
+                    ..Update::default()
+                });
+            }
+            return true;
+        }
         if is_sample && is_live {
             self.begin(value, access, budget).is_initial = is_new;
         }

@@ -6,8 +6,10 @@
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fmt::{self, Write};
+use std::ops::Range;
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::Arc;
+use std::time::Duration;
 
 use labrpc::watching::Value;
 use labtrace::variables::abridged;
@@ -30,6 +32,8 @@ const UNFORMATTABLE: &str = "<its `Debug` failed>";
 pub(crate) struct Inspection {
     /// `None` leaves out the watched variables.
     pub(crate) budget: Option<Budget>,
+    /// When Raft's variables are not compared.
+    pub(crate) gap: Range<Duration>,
     /// The activations whose steps and values are recorded.
     pub(crate) activations: BTreeSet<usize>,
     /// The types that are not formatted.

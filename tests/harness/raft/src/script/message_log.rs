@@ -3,7 +3,7 @@
 //! When an entry fails to reach S0's service, the report explains why it should have: S0 itself advertised a higher
 //! commit index, a majority acknowledged the entry, S0's leader reported it as committed, or S0 never replicated it.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::rc::Rc;
@@ -24,6 +24,8 @@ pub(crate) struct MessageLog {
     facts: RefCell<State>,
     /// S0's current disk state, and its disk state when it last replied to a request.
     disk: RefCell<[PersistentState; 2]>,
+    /// The number of entries with which both of those logs are known to begin.
+    shared: Cell<usize>,
 }
 
 /// The state of S0's current incarnation.
@@ -76,7 +78,13 @@ pub(crate) struct Reason {
 impl MessageLog {
     /// An observer for a script with `servers` servers, of which S0 is the first.
     pub(crate) fn new(servers: usize) -> Rc<MessageLog> {
-        Rc::new(MessageLog { servers, by: node_of(0), facts: RefCell::default(), disk: RefCell::default() })
+        Rc::new(MessageLog {
+            servers,
+            by: node_of(0),
+            facts: RefCell::default(),
+            disk: RefCell::default(),
+            shared: Cell::new(0),
+        })
     }
 
     /// The state on S0's disk when S0 last replied to a request. Subsequent saves are too late for that reply.
@@ -210,7 +218,7 @@ impl MessageLog {
         let from_s0 = message.from.node == self.by;
         if from_s0 && message.leg == Leg::Reply {
             let [now, answered] = &mut *self.disk.borrow_mut();
-            answered.clone_from(now);
+            copy_from(answered, now, self.shared.replace(now.log.len()));
         }
         let Some(body) = message.body else { return };
         match message.leg {
@@ -235,13 +243,11 @@ impl MessageLog {
         }
     }
 
-    /// Copies only the new entries, or a log that grows without bound would take quadratic time.
     fn saved(&self, state: &PersistentState, kept: usize) {
         let disk = &mut self.disk.borrow_mut()[0];
-        let mut log = std::mem::take(&mut disk.log);
-        log.truncate(if disk.last_included == state.last_included { kept } else { 0 });
-        log.extend_from_slice(&state.log[log.len()..]);
-        *disk = PersistentState { log, ..*state };
+        let kept = if disk.last_included == state.last_included { kept } else { 0 };
+        self.shared.update(|shared| shared.min(kept));
+        copy_from(disk, state, kept);
     }
 
     fn delivered(&self, message: &Message<'_>) {
@@ -329,6 +335,14 @@ impl State {
         let snapshot = offered.max(self.followed.as_ref().map_or(0, |followed| followed.snapshot));
         self.followed = Some(Followed { leader, request, success, commit, snapshot });
     }
+}
+
+/// Copies only the entries after the first `kept`, or a log that grows without bound would take quadratic time.
+fn copy_from(copy: &mut PersistentState, state: &PersistentState, kept: usize) {
+    let mut log = std::mem::take(&mut copy.log);
+    log.truncate(kept);
+    log.extend_from_slice(&state.log[log.len()..]);
+    *copy = PersistentState { log, ..*state };
 }
 
 impl Observer for MessageLog {

@@ -160,6 +160,8 @@ const words = {
   asOf: localized(" (at {time})", "（{time} 时）"),
   showAll: localized("Show all values in full", "完整显示所有值"),
   noValues: localized("This run recorded only the statements here, not their values or callers.", "这次运行在这里只记录了语句，没有记录值和调用者。"),
+  variablesGap: localized("Raft's variables are out of date here: they were not recorded from {from} to {to}. To record them, replay with the environment variable LAB_FULL_TRACE set to 1.",
+    "这里 Raft 的变量不是最新的：{from} 到 {to} 之间没有记录它们。要记录它们，请把环境变量 LAB_FULL_TRACE 设为 1 后重放。"),
   earlyValues: localized("No values here: this run is long, so they were recorded mainly near its end.", "这里没有值：这次运行很长，主要记录了接近结尾部分的值。"),
   tooLargeForValues: localized("No values here: this run is too large to record them.", "这里没有值：这次运行太大，无法记录。"),
   skippedSteps: localized("This run is long, so some of this thread's steps may have been skipped.", "这次运行很长，可能跳过了这个线程的一些步骤。"),

@@ -18,7 +18,7 @@
  *   & {requests: string[], rejections?: number[], facts?: Facts}} events
  * @property {Record<"event" | "server" | "what" | "value" | "rule", number[]> & {logs: string[]}} changes
  * @property {{lines: string[], event: number[], line: number[]}} [sources]
- * @property {{fields: {owner: string, name: string}[], threads: string[], texts: string[], exact: number[], watching: string,
+ * @property {{fields: {owner: string, name: string}[], threads: string[], texts: string[], exact: number[], watching: string, gap_us?: number[],
  *   meanings?: (string | null)[], origins?: {statements: string[], path: number | null}[],
  *   writes: Record<"after" | "at" | "node" | "field" | "thread" | "line" | "cause" | "key" | "value" | "begins", number[]>
  *     & {origin?: number[]}}} [variables]

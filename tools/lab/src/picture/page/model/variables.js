@@ -24,6 +24,8 @@ class Variables {
     this.fields = (variables?.fields ?? []).map((field, place) =>
       ({ ...field, meaning: variables?.meanings?.length ? variables.meanings[place] : RELEASED_MEANINGS.get(field.name.replace(/.*\./, "")) ?? null }));
     this.watching = variables?.watching ?? "off";
+    /** The times between which Raft's variables were not recorded. */
+    this.gap = variables?.gap_us ?? [0, 0];
     this.texts = variables?.texts ?? [];
     this.threads = variables?.threads ?? [];
     /** The parts of the servers' state, as `WHAT` codes, that are real values. The others are inferred. */

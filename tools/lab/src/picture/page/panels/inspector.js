@@ -38,6 +38,9 @@ class Inspector {
     render(byId("nodes"), [nodes, node, run.names], () => nodes.map((one, place) =>
       button(run.names[one], () => page.selectNode(one), { "aria-pressed": String(one === node), "aria-keyshortcuts": place })));
     byId("inferred").hidden = !server;
+    const [from, to] = run.variables.gap;
+    const isInGap = server !== undefined && from <= page.now && page.now < to;
+    render(set(byId("gap"), { hidden: !isInGap }), [from, to], () => [say(words.variablesGap, { from: seconds(from), to: seconds(to) })]);
     set(byId("variables"), { "data-stale": server?.status === "crashed" });
     if (server) {
       this.drawInferred(server, servers);
