@@ -38,13 +38,22 @@ fn outermost(step: &Step) -> &Arc<Frame> {
 /// The recorded steps of a call, across its waits, up to the statement at `end` and the helpers that this has called.
 pub(super) fn history(trace: &Trace, end: Position) -> Steps<'_> {
     let last = step(trace, end);
-    let recorded =
-        activations_up_to(trace, end.activation).take_while(|id| trace.execution.steps.contains_key(id));
-    let steps = Vec::from_iter(recorded).into_iter().rev().flat_map(|id| numbered(trace, id));
+    let root = outermost(last);
+    let is_recorded = |id: &usize| trace.execution.steps.contains_key(id);
+    let activations: Vec<usize> = activations_up_to(trace, end.activation).take_while(is_recorded).collect();
+    let mut steps = Vec::new();
+    for &activation in activations.iter().rev() {
+        for (at, step) in numbered(trace, activation) {
+            let is_in_helper = !step.is_in(&last.frame) && step.is_within(&last.frame);
+            if at > end && !is_in_helper {
+                return steps;
+            }
+            if step.stack().take(2 * DEPTH_MAX).any(|frame| Arc::ptr_eq(frame, root)) {
+                steps.push((at, step));
+            }
+        }
+    }
     steps
-        .take_while(|(at, step)| *at <= end || (!step.is_in(&last.frame) && step.is_within(&last.frame)))
-        .filter(|(_, step)| step.stack().take(2 * DEPTH_MAX).any(|frame| Arc::ptr_eq(frame, outermost(last))))
-        .collect()
 }
 
 /// For each call on the stack of a step, outermost first, the block of its function that it is in. That may be a loop.
@@ -53,8 +62,12 @@ pub(super) fn blocks<'a>(trace: &Trace, step: &'a Step) -> Vec<(&'a Arc<Frame>, 
     let mut blocks = Vec::new();
     for (frame, own) in [(&step.frame, step.statement)].into_iter().chain(callers) {
         let mut candidates = trace.execution.statements[frame.first_statement.min(own)..=own].iter();
-        let block = candidates.find(|outer| outer.nested.end > own).map(|outer| outer.nested.clone());
-        blocks.extend(block.filter(|block| !block.is_empty()).map(|block| (frame, block)));
+        // Statements are in source order, so the first one that reaches this far is the outermost.
+        if let Some(outer) = candidates.find(|outer| outer.nested.end > own)
+            && !outer.nested.is_empty()
+        {
+            blocks.push((frame, outer.nested.clone()));
+        }
     }
     blocks.reverse();
     blocks
@@ -62,38 +75,54 @@ pub(super) fn blocks<'a>(trace: &Trace, step: &'a Step) -> Vec<(&'a Arc<Frame>, 
 
 /// The indexes at which the loop with this `body` begins another iteration among some steps.
 pub(super) fn iterations(steps: &[(Position, &Step)], frame: &Arc<Frame>, body: &Range<usize>) -> Vec<usize> {
-    let own = Vec::from_iter((0..steps.len()).filter(|&index| steps[index].1.is_in(frame)));
-    let begins = |pair: &&[usize]| {
-        let (previous, next) = (steps[pair[0]].1, steps[pair[1]].1);
+    let mut starts = Vec::new();
+    let mut was_in_body = false;
+    for (index, (_, step)) in steps.iter().enumerate() {
+        if !step.is_in(frame) {
+            continue;
+        }
+        let is_loops_head = step.statement + 1 == body.start;
         // A `let` has a second step for its value, after a wait or after the statements inside it.
-        body.contains(&previous.statement)
-            && (next.statement + 1 == body.start || (next.statement == body.start && !next.is_resumed))
-    };
-    own.windows(2).filter(begins).map(|pair| pair[1]).collect()
+        let begins_body = step.statement == body.start && !step.is_resumed;
+        if was_in_body && (is_loops_head || begins_body) {
+            starts.push(index);
+        }
+        was_in_body = body.contains(&step.statement);
+    }
+    starts
+}
+
+/// The outermost block around a step of a spawned thread. If the thread has a main loop, this is its body.
+fn main_block(trace: &Trace, at: Position) -> Option<(&Arc<Frame>, Range<usize>)> {
+    if !is_spawned(trace, at.activation) {
+        return None;
+    }
+    blocks(trace, step(trace, at)).into_iter().next()
+}
+
+/// The index among `steps` at which the thread's main loop began the iteration with the step `first`. `None` in its first
+/// iteration, or if it has no such loop.
+fn start_of_iteration(trace: &Trace, steps: &Steps<'_>, first: Position, end: Position) -> Option<usize> {
+    let (frame, body) = main_block(trace, first)?;
+    let (entry, _) = steps.iter().find(|(_, step)| step.is_in(frame) && body.contains(&step.statement))?;
+    // A loop without a wait is not the thread's main loop.
+    if entry.activation >= end.activation {
+        return None;
+    }
+    iterations(steps, frame, &body).into_iter().rfind(|&start| steps[start].0 <= first)
 }
 
 /// The [`history`] up to `end`, without a long-lived thread's iterations before the one with the step `first`. The flag
 /// is true unless the beginning was not recorded.
 pub(super) fn call(trace: &Trace, first: Position, end: Position) -> (Steps<'_>, bool) {
     let mut steps = history(trace, end);
-    let start = blocks(trace, step(trace, first))
-        .into_iter()
-        .filter(|_| is_spawned(trace, end.activation))
-        .take(1)
-        .find_map(|(frame, body)| {
-            let starts = iterations(&steps, frame, &body);
-            // A loop without a wait is not the thread's main loop.
-            let entry = steps.iter().find(|(_, step)| step.is_in(frame) && body.contains(&step.statement))?.0;
-            starts
-                .into_iter()
-                .rfind(|&start| steps[start].0 <= first)
-                .filter(|_| entry.activation < end.activation)
-        });
-    steps.drain(..start.unwrap_or(0));
+    if let Some(start) = start_of_iteration(trace, &steps, first, end) {
+        return (steps.split_off(start), true);
+    }
     let has_entry = steps
         .first()
         .is_some_and(|(_, step)| step.frame.caller.is_none() && step.statement == step.frame.first_statement);
-    (steps, has_entry || start.is_some())
+    (steps, has_entry)
 }
 
 /// True unless the thread is a handler, or makes a call for the test.
@@ -106,15 +135,19 @@ pub(super) fn is_spawned(trace: &Trace, activation: usize) -> bool {
 
 /// The last step of an activation before its thread began another iteration.
 pub(super) fn end_of_iteration(trace: &Trace, activation: usize) -> Option<Position> {
-    let steps = Vec::from_iter(numbered(trace, activation));
-    let block = blocks(trace, steps.first()?.1).into_iter().next().filter(|_| is_spawned(trace, activation));
-    let next = block.and_then(|(frame, body)| iterations(&steps, frame, &body).first().copied());
-    Some(steps[next.unwrap_or(steps.len()) - 1].0)
+    let mut steps: Steps<'_> = numbered(trace, activation).collect();
+    if let Some((frame, body)) = main_block(trace, steps.first()?.0)
+        && let Some(&next) = iterations(&steps, frame, &body).first()
+    {
+        steps.truncate(next);
+    }
+    Some(steps.last()?.0)
 }
 
 /// The recorded activations with which a node handled an event, in order.
 pub(super) fn handlers(trace: &Trace, event: usize) -> impl Iterator<Item = usize> {
-    let (execution, serial) = (&trace.execution, trace.sources[event].serial);
+    let execution = &trace.execution;
+    let serial = trace.sources[event].serial;
     let is_handler = move |one: &Activation| {
         one.cause == Some(serial) && execution.threads[one.thread].node == trace.events[event].node
     };
@@ -129,7 +162,10 @@ pub(super) fn is_condition(trace: &Trace, step: &Step) -> bool {
 pub(super) fn result_sender(trace: &Trace, reply: usize) -> Option<Position> {
     let mut waits = trace.execution.waits_of(trace.origin(reply).wait);
     let wait = waits.find(|wait| !matches!(wait.kind, WaitKind::Lock | WaitKind::Stall | WaitKind::Disk))?;
-    let sender = wait.waker.as_ref().filter(|_| matches!(wait.kind, WaitKind::Message | WaitKind::Select))?;
+    if !matches!(wait.kind, WaitKind::Message | WaitKind::Select) {
+        return None;
+    }
+    let sender = wait.waker.as_ref()?;
     step_at(trace, sender.line.as_ref()?, |one| Some(one.id) == sender.activation)
 }
 

@@ -19,11 +19,18 @@ pub(super) struct Call {
     pub(super) entered_in: usize,
     /// The statement that it is running.
     statement: Option<usize>,
-    /// The activation in which it last had a step, and the number of earlier steps there, including omitted ones.
-    last_step: Option<(usize, usize)>,
+    last_step: Option<StepNumber>,
     arguments: Vec<Value>,
     /// Created for its first step, when its arguments are complete.
     frame: Option<Arc<Frame>>,
+}
+
+/// Identifies a step, even after the middle of its activation has been dropped.
+#[derive(Clone, Copy)]
+struct StepNumber {
+    activation: usize,
+    /// The number of earlier steps there, including omitted ones.
+    number: usize,
 }
 
 impl ExecutionRecorder {
@@ -33,7 +40,8 @@ impl ExecutionRecorder {
         let name =
             || if is_closure { format!("closure in {}", function.name).into() } else { function.name.into() };
         self.thread(now.thread).name.get_or_insert_with(name);
-        let (offsets, entered_in) = (self.offsets_of(function), self.activation(now).id);
+        let offsets = self.offsets_of(function);
+        let entered_in = self.activation(now).id;
         let call = Call {
             function: offsets.function,
             is_closure,
@@ -48,7 +56,9 @@ impl ExecutionRecorder {
     }
 
     pub(crate) fn leave(&mut self, thread: usize) {
-        if self.stacks.get_mut(&thread).is_some_and(|stack| stack.pop().is_none() || stack.is_empty()) {
+        let Some(stack) = self.stacks.get_mut(&thread) else { return };
+        stack.pop();
+        if stack.is_empty() {
             self.stacks.remove(&thread);
         }
     }
@@ -69,7 +79,8 @@ impl ExecutionRecorder {
     ) {
         self.end_activation(thread);
         let node = self.thread(thread).node;
-        let (activation, calls) = (self.test_calls.remove(&thread).flatten(), &mut self.execution.calls);
+        let activation = self.test_calls.remove(&thread).flatten();
+        let calls = &mut self.execution.calls;
         if calls.len() == RECORDS_MAX {
             calls.drain(..RECORDS_MAX / 2);
         }
@@ -90,9 +101,11 @@ impl ExecutionRecorder {
 
     /// Records that a thread has passed a site. Returns true if its value is wanted, for [`Self::add_value`].
     pub(crate) fn pass_site(&mut self, now: Now, function: &'static Function, index: usize) -> bool {
-        let (site, offsets) = (&function.sites[index], self.offsets_of(function));
-        let (statement, open) = (offsets.statement + site.statement, self.activation(now));
-        let (id, is_wanted) = (open.id, open.steps.is_some());
+        let site = &function.sites[index];
+        let offsets = self.offsets_of(function);
+        let statement = offsets.statement + site.statement;
+        let open = self.activation(now);
+        let is_wanted = open.steps.is_some();
         if site.kind == SiteKind::Argument {
             return is_wanted;
         }
@@ -100,18 +113,21 @@ impl ExecutionRecorder {
             // The thread has resumed in the middle of this statement.
             open.path.push(statement);
         }
-        let is_running = |call: &Call| {
-            call.statement == Some(statement)
-                && call.last_step.is_some_and(|(activation, _)| activation == id)
-        };
-        let is_current = self.stacks.get(&now.thread).and_then(|stack| stack.last()).is_some_and(is_running);
-        let has_room = |(steps, step): (&mut Steps, usize)| {
-            steps.list[step].values.iter().all(|(other, _)| *other != offsets.site + index)
-        };
-        if !is_current || !self.current_step(now.thread).is_some_and(has_room) {
+        if !is_wanted || !self.has_room(now.thread, statement, offsets.site + index) {
             self.add_step(now, function, statement, true);
         }
         is_wanted
+    }
+
+    /// True if a thread's current step is of this statement, and has no value for this site yet.
+    fn has_room(&mut self, thread: usize, statement: usize, site: usize) -> bool {
+        let Some((steps, index)) = self.current_step(thread) else { return false };
+        let step = &steps.list[index];
+        step.statement == statement && step.values.iter().all(|(other, _)| *other != site)
+    }
+
+    fn innermost_call(&mut self, thread: usize) -> Option<&mut Call> {
+        self.stacks.get_mut(&thread)?.last_mut()
     }
 
     pub(crate) fn add_value(
@@ -121,10 +137,11 @@ impl ExecutionRecorder {
         index: usize,
         text: Arc<str>,
     ) {
-        let (kind, value) = (function.sites[index].kind, (self.offsets_of(function).site + index, text));
-        if kind == SiteKind::Argument {
-            let call = self.stacks.get_mut(&thread).and_then(|stack| stack.last_mut());
-            call.into_iter().for_each(|call| call.arguments.push(value.clone()));
+        let value = (self.offsets_of(function).site + index, text);
+        if function.sites[index].kind == SiteKind::Argument {
+            if let Some(call) = self.innermost_call(thread) {
+                call.arguments.push(value);
+            }
         } else if let Some((steps, step)) = self.current_step(thread) {
             steps.list[step].values.push(value);
         }
@@ -132,12 +149,10 @@ impl ExecutionRecorder {
 
     /// Notes where a thread was when it panicked.
     pub(super) fn panicked(&mut self, now: Now) {
-        let running = self
-            .stacks
-            .get(&now.thread)
-            .and_then(|stack| stack.last())
-            .map(|call| (call.function, call.statement));
-        let Some((function, Some(statement))) = running else { return };
+        let Some(&mut Call { function, statement: Some(statement), .. }) = self.innermost_call(now.thread)
+        else {
+            return;
+        };
         let activation = self.activation(now).id;
         if self.current_step(now.thread).is_none() {
             self.push_step(now, function, statement, true);
@@ -148,15 +163,15 @@ impl ExecutionRecorder {
 
     /// The steps of a thread's activation, and the index among them of its innermost call's last step.
     fn current_step(&mut self, thread: usize) -> Option<(&mut Steps, usize)> {
-        let (open, (activation, number)) =
-            (self.open.get_mut(&thread)?, self.stacks.get(&thread)?.last()?.last_step?);
-        let steps = open.steps.as_mut().filter(|_| activation == open.id)?;
-        let index = if number < STEPS_MAX / 2 {
-            number
-        } else {
-            number.checked_sub(steps.omitted).filter(|&index| index >= STEPS_MAX / 2)?
-        };
-        Some((steps, index))
+        let StepNumber { activation, number } = self.innermost_call(thread)?.last_step?;
+        let open = self.open.get_mut(&thread).filter(|open| open.id == activation)?;
+        let steps = open.steps.as_mut()?;
+        if number < STEPS_MAX / 2 {
+            return Some((steps, number));
+        }
+        // The omitted steps follow the first half, and this one may be among them.
+        let index = number.checked_sub(steps.omitted)?;
+        (index >= STEPS_MAX / 2).then_some((steps, index))
     }
 
     fn add_step(&mut self, now: Now, function: &'static Function, statement: usize, is_resumed: bool) {
@@ -168,16 +183,9 @@ impl ExecutionRecorder {
         self.push_step(now, function, statement, is_resumed);
     }
 
-    fn push_step(
-        &mut self,
-        Now { thread, at, .. }: Now,
-        function: usize,
-        statement: usize,
-        is_resumed: bool,
-    ) {
-        let (Some(stack), Some(open)) = (self.stacks.get_mut(&thread), self.open.get_mut(&thread)) else {
-            return;
-        };
+    fn push_step(&mut self, now: Now, function: usize, statement: usize, is_resumed: bool) {
+        let Some(stack) = self.stacks.get_mut(&now.thread) else { return };
+        let Some(open) = self.open.get_mut(&now.thread) else { return };
         let Some(call) = stack.last_mut().filter(|call| call.function == function) else { return };
         call.statement = Some(statement);
         let Some(steps) = &mut open.steps else { return };
@@ -186,7 +194,7 @@ impl ExecutionRecorder {
             frame: frame_of(stack),
             probe: open.probes,
             is_resumed,
-            at,
+            at: now.at,
             after: self.execution.origins.len(),
             values: Vec::new(),
         };
@@ -201,7 +209,7 @@ impl ExecutionRecorder {
             steps.omitted += steps.list.drain(STEPS_MAX / 2..STEPS_MAX * 3 / 4).len();
         }
         stack.last_mut().expect("it has a call").last_step =
-            Some((open.id, steps.omitted + steps.list.len()));
+            Some(StepNumber { activation: open.id, number: steps.omitted + steps.list.len() });
         steps.list.push(step);
     }
 }
