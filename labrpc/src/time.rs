@@ -78,6 +78,6 @@ impl Debug for Instant {
             // Unlike the usual text, this cannot be mistaken for a duration.
             return write!(f, "t={}ns", self.nanos);
         }
-        write!(f, "{:.6}s", Duration::from_nanos(self.nanos).as_secs_f64())
+        write!(f, "{:.9}s", Duration::from_nanos(self.nanos).as_secs_f64())
     }
 }

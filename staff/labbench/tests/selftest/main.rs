@@ -1,5 +1,6 @@
 //! Tests of the harness itself, run against the reference. They need the `solution` feature.
 
+mod outlines;
 mod traced;
 mod values;
 mod variables;

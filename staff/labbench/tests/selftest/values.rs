@@ -73,7 +73,7 @@ fn arguments_locals_and_each_evaluated_part_of_a_condition_are_recorded() {
         "rounds > limit = true",
         "reply.term = 7",
         "reply.term == 0 = false",
-        "!limit.is_power_of_two() = false",
+        "limit.is_power_of_two() = true",
     ];
     assert_eq!(values(&watched(|| decide(2, Some(Reply { term: 7 })))), expected.map(String::from).into());
 }

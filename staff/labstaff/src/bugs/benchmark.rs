@@ -9,12 +9,12 @@ use lab::os::disk;
 use lab::run::runner;
 use lab::terminal::put;
 use labgrading::{SeedRange, Usage};
-use labtrace::TraceFile;
-use labtrace::report::{Layout, Row, SectionKind};
+use labtrace::report::{Layout, SectionKind};
 
 use super::builder::Builder;
 use super::collection::Bug;
 use super::detection::Failure;
+use super::flaws::flaw;
 use super::golden;
 use super::outcome::Measurement;
 use crate::stderr::say;
@@ -79,42 +79,6 @@ fn patched_lines(original: &str, patched: &str) -> impl Iterator<Item = usize> +
         .map(|hunk| hunk.new_range())
         .map(|new| if new.is_empty() { new.start()..new.start() + 2 } else { new.range() });
     Vec::from_iter(ranges.flatten()).into_iter()
-}
-
-/// What is wrong with the report in a trace.
-fn flaw(trace: &TraceFile) -> Option<String> {
-    let (Some(verdict), Some(diagnosis), Some(report)) = (&trace.verdict, &trace.diagnosis, &trace.report)
-    else {
-        return Some("it has no diagnosis".into());
-    };
-    let rows = |kind| report.section(kind).map_or(&[][..], |section| &section.rows);
-    let node = diagnosis.nodes[0];
-    let lists_threads =
-        matches!(rows(SectionKind::Threads), [Row::Detail(first), ..] if first.node == Some(node));
-    if diagnosis.is_timeout && !lists_threads {
-        return Some(format!("it says nothing about the threads of {}", trace.names[node]));
-    }
-    let (events, is_late) = (trace.rows(), |at| labtrace::micros(at) > verdict.at_us);
-    if let Some((_, text)) = verdict.told.iter().find(|(index, _)| is_late(events[*index].at)) {
-        return Some(format!("this is later than the violation: {text}"));
-    }
-    rows(SectionKind::Events).iter().find_map(|row| match row {
-        Row::Event { line, .. } if is_late(line.at) => {
-            Some(format!("this is later than the violation: {}", line.what))
-        }
-        Row::Change { text, .. } if has_equal_sides(text) => {
-            Some(format!("this change has equal sides: {text}"))
-        }
-        _ => None,
-    })
-}
-
-/// True if abridging has hidden the difference between two values. This is a fault of the wording itself.
-fn has_equal_sides(change: &str) -> bool {
-    let sides = change.split_once(": ").and_then(|(_, values)| values.split_once(" -> "));
-    sides
-        .and_then(|(old, new)| new.strip_prefix(old))
-        .is_some_and(|rest| rest.is_empty() || rest.starts_with(", "))
 }
 
 /// The first phrase of a `shows` header that the text of a report lacks, or of an `omits` header that it contains.

@@ -1,7 +1,7 @@
 //! Validates the tests against incorrect implementations that they must catch, and correct ones that they must pass.
 //!
 //! - A bug (`collection.rs`) must fail. `detection.rs` and `ranges.rs` grade it, and `table.rs` records the result.
-//!   `benchmark.rs` checks and measures its report, and `golden.rs` keeps some reports whole.
+//!   `benchmark.rs` measures its report, `flaws.rs` checks it, and `golden.rs` keeps some reports whole.
 //! - A variant (`variants.rs`) is an alternative correct design, and must pass.
 //! - A step (`steps.rs`) is an unfinished reference, and must pass exactly the checkpoints up to its task.
 //!
@@ -17,6 +17,7 @@ mod collection;
 mod design;
 mod detection;
 mod edit;
+mod flaws;
 mod golden;
 mod grader;
 mod outcome;

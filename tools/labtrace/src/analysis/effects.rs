@@ -20,7 +20,7 @@ use crate::variables::{Field, Update, Write, summarize};
 pub(super) const VALUE_WIDTH: usize = 32;
 
 /// The width to which a request or a reply is cut.
-const MESSAGE_WIDTH: usize = 40;
+const MESSAGE_WIDTH: usize = 56;
 
 pub(super) enum Effect<'a> {
     Change(&'a Field, String),
@@ -104,7 +104,9 @@ fn request(trace: &Trace, send: usize, message: &Message, known: usize) -> Effec
         _ => None,
     });
     match (trace.sent_request(send), outcome) {
-        (Some(_), Some(outcome)) => Effect::Request(format!("{}: {outcome}", text(send))),
+        (Some(_), Some(outcome)) => {
+            Effect::Request(format!("{}: {outcome}", abridged(&trace.events[send].text, MESSAGE_WIDTH)))
+        }
         (_, outcome) => Effect::Other(outcome.unwrap_or_else(|| format!("sends {to} {}", text(send)))),
     }
 }

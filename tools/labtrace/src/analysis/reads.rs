@@ -127,5 +127,8 @@ fn sentence(trace: &Trace, update: &Update, writes: &[Write]) -> Option<String> 
     };
     let change = summarize(writes, VALUE_WIDTH);
     let input = for_input(trace, update.cause);
-    Some(format!("It read what {function}{line} wrote at {}{input}: {change}", seconds(update.at)))
+    Some(format!(
+        "It read what {function}{line} had last changed, at {}{input}: {change}",
+        seconds(update.at)
+    ))
 }

@@ -9,7 +9,7 @@ use super::question::Question;
 use super::rows::{located, source};
 use crate::describe::seconds;
 use crate::event::EventKind;
-use crate::execution::{Wait, WaitKind};
+use crate::execution::{Wait, WaitKind, function_at};
 use crate::meaning::Subject;
 use crate::memory::{Memories, Memory};
 use crate::report::{Detail, Level, Row, Section, SectionKind};
@@ -312,8 +312,17 @@ fn exit_row(trace: &Trace, node: usize, at: Duration) -> Option<Row> {
         format!("{} exited at {}", thread_name(trace, serial), seconds(execution.threads[serial].ended?));
     let activation =
         execution.activations.iter().rfind(|one| one.thread == serial).filter(|one| !one.is_truncated);
-    let last = activation.and_then(|activation| execution.paths[activation.path].last());
-    Some(thread_row(trace, serial, text, last.map(|&last| &*execution.statements[last].line)))
+    let path = activation.map_or(&[][..], |activation| &execution.paths[activation.path]);
+    let mut lines = path.iter().map(|&statement| &*execution.statements[statement].line);
+    // A helper or a destructor may run after the thread's own last statement.
+    let function = |line: &str| function_at(&execution.functions, line);
+    let first = execution
+        .activations
+        .iter()
+        .find(|one| one.thread == serial)
+        .and_then(|one| execution.paths[one.path].first());
+    let own = first.and_then(|&statement| function(&execution.statements[statement].line));
+    Some(thread_row(trace, serial, text, lines.rfind(|line| function(line) == own)))
 }
 
 fn memory_at(trace: &Trace, node: usize, at: Duration) -> Memory {

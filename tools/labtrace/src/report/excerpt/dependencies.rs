@@ -4,24 +4,25 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::{CallOutline, OutlineRow};
+use crate::steps::SiteKind;
 use crate::syntax::StatementKind;
 
 impl CallOutline {
     /// The rows that a report shows: those of the calls in progress, and of the helpers that wrote a field or made the last
-    /// decision. Routine rows and earlier iterations are left out, but an exit keeps its condition.
+    /// decision. Routine rows and earlier iterations are left out, but an exit, or the first row of a branch, keeps its condition.
     pub(crate) fn shown(&self) -> BTreeSet<usize> {
         let running = self.running_callers();
         let deciding = self.deciding_rows();
         let mut shown: BTreeSet<usize> = self.essential().flat_map(|row| self.stack(row)).collect();
         for (index, row) in self.rows.iter().enumerate() {
             let is_open = row.caller.is_none_or(|caller| {
-                let has_decided = deciding.contains(&caller) && !self.is_getter(index);
+                let has_decided = deciding.contains(&caller) && !self.is_operand(index, caller);
                 shown.contains(&caller)
                     && (running.contains(&caller) || has_decided || self.is_in_writer(index))
             });
             if is_open && !self.is_routine(index) && !self.is_repeated_later(index) {
                 shown.insert(index);
-                if row.kind() == StatementKind::Exit {
+                if row.kind() == StatementKind::Exit || self.guard(index) == self.earlier(index).next() {
                     shown.extend(self.guard(index));
                 }
             }
@@ -79,9 +80,10 @@ impl CallOutline {
         })
     }
 
-    /// True for the only row of a helper that decides nothing. The row that uses its value says enough.
-    fn is_getter(&self, row: usize) -> bool {
-        !self.rows[row].is_decision() && self.siblings(row).count() == 1
+    /// True for the only row of a helper that decides nothing, if its `caller` shows the values that it has compared.
+    fn is_operand(&self, row: usize, caller: usize) -> bool {
+        let has_operands = self.rows[caller].values.iter().any(|value| value.site.kind == SiteKind::Operand);
+        has_operands && !self.rows[row].is_decision() && self.siblings(row).count() == 1
     }
 
     /// True if the call to which `row` belongs has changed a watched field, perhaps through a helper.

@@ -39,7 +39,7 @@ class Inspector {
       button(run.names[one], () => page.selectNode(one), { "aria-pressed": String(one === node), "aria-keyshortcuts": place })));
     byId("inferred").hidden = !server;
     const [from, to] = run.variables.gap;
-    const isInGap = server !== undefined && from <= page.now && page.now < to;
+    const isInGap = server !== undefined && from <= page.player.time && page.player.time < to;
     render(set(byId("gap"), { hidden: !isInGap }), [from, to], () => [say(words.variablesGap, { from: seconds(from), to: seconds(to) })]);
     set(byId("variables"), { "data-stale": server?.status === "crashed" });
     if (server) {
