@@ -143,9 +143,15 @@ fn least_width(item: &[Piece<'_>]) -> usize {
     item.iter().map(|piece| piece.least_width()).sum()
 }
 
-/// Keeps as many items as fit. Those of a collection include its last one, and stay whole unless only one is left.
+/// Keeps as many items as fit. Those of a collection stay whole and include its last one, if it has room for two.
 fn fit_items(text: &str, width: usize, is_collection: bool) -> String {
-    let items = items(text);
+    let mut items = items(text);
+    // The first item says most, so it stays whole if it can.
+    let first: usize = items[0].iter().map(|piece| piece.width()).sum();
+    if items.len() > 1 && first + SEPARATOR.len() + GAP.len() <= width {
+        let end = text.char_indices().nth(first).map_or(text.len(), |(end, _)| end);
+        items[0] = vec![Piece::Plain(&text[..end])];
+    }
     let cost = |item: &[Piece<'_>]| {
         let whole = item.iter().map(|piece| piece.width()).sum();
         SEPARATOR.len() + if is_collection && items.len() > 1 { whole } else { least_width(item) }
@@ -154,8 +160,11 @@ fn fit_items(text: &str, width: usize, is_collection: bool) -> String {
     let mut kept: Vec<&[Piece<'_>]> = items.iter().map(Vec::as_slice).collect();
     if kept.iter().map(|item| cost(item)).sum::<usize>() > width + SEPARATOR.len() {
         let mut left = width.saturating_sub(GAP.len());
-        let last = kept.pop_if(|last| is_collection && least_width(last) + SEPARATOR.len() <= left);
-        left = left.saturating_sub(last.map_or(0, cost));
+        if is_collection && cost(kept[0]) + cost(kept[kept.len() - 1]) > left {
+            return fit_items(text, width, false);
+        }
+        let last = if is_collection { kept.pop() } else { None };
+        left -= last.map_or(0, cost);
         let mut count = 0;
         while count < kept.len() && cost(kept[count]) <= left {
             left -= cost(kept[count]);

@@ -86,10 +86,14 @@ fn second_name<'a>(text: &'a str, nodes: &[String]) -> Option<&'a str> {
     })
 }
 
-/// The kit's own texts in a report: not the student's code or output.
+/// What a report says about its run: not the rule, and not the student's code or output.
 fn texts(report: &Report) -> Vec<&str> {
     let mut texts = Vec::new();
-    for section in report.sections.iter().filter(|section| section.kind != SectionKind::Output) {
+    for section in report
+        .sections
+        .iter()
+        .filter(|section| ![SectionKind::Output, SectionKind::Checked].contains(&section.kind))
+    {
         texts.push(&section.title);
         for row in &section.rows {
             match row {

@@ -277,6 +277,14 @@ fn histories_are_judged_as_the_book_says() {
 }
 
 #[test]
+fn the_readme_shows_the_beginning_of_a_generated_report() {
+    let read = |path: &str| std::fs::read_to_string(handouts().join(path)).expect("it exists");
+    let readme = read("../README.md");
+    let report = between(&readme, "```text\nFAIL", "```").next().expect("it has a report");
+    assert!(read("src/debugging.md").contains(report), "copy it again from debugging.md");
+}
+
+#[test]
 fn every_recorded_run_is_there_and_is_used() {
     let folder = handouts().join("runs");
     let files = labgrading::sources_under(&folder).expect("there are runs");

@@ -8,7 +8,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use labrpc::{Acted, Body, Event, Leg, Message, NodeId, Observer, What, World};
-use labtrace::requests::{ServiceMessage, message_name};
+use labtrace::requests::{ServiceMessage, message_name, with_message_names};
 use labtrace::{Direction, EventKind, Message as TracedMessage, Outline, Payload, Saved, Stall, Writer};
 use parking_lot::Mutex;
 
@@ -147,7 +147,7 @@ fn enter(trace: &mut Writer, decoder: &Decoder, event: &Event<'_>, text: &mut St
                 None => drop(trace.add(at, place(node), text, EventKind::Note)),
             }
         }
-        What::Network { text } => drop(trace.add(at, 0, text, EventKind::Network)),
+        What::Network { text } => drop(trace.add(at, 0, &with_message_names(text), EventKind::Network)),
         What::Note { node, text } => drop(trace.add(at, place(node), text, EventKind::Note)),
         What::Fact { node, body } => {
             if let Some(Acted { stall }) = body.as_any().downcast_ref() {

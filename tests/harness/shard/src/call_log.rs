@@ -14,6 +14,7 @@ use labshard::{
     Action, CONFIGURATIONS, Content, ExecuteArgs, GroupId, Line, Outcome, ShardId, Write, WrongLeader,
     shard_of,
 };
+use labtrace::requests::with_message_names;
 use labtrace::{ShardChange, ShardEvent};
 
 use crate::fake_servers::FakeServers;
@@ -453,7 +454,9 @@ impl Observer for CallLog {
                 *self.names.borrow_mut() = self.context.world().names()
             }
             What::NodeStarted { node, .. } => self.note_fault(node, Topic::Crash, "restarts"),
-            What::Network { text } => self.note_fault(NodeId::TESTER, Topic::Fault, text),
+            What::Network { text } => {
+                self.note_fault(NodeId::TESTER, Topic::Fault, &with_message_names(text))
+            }
             What::NodeCrashed { node, .. } => self.note_fault(node, Topic::Crash, "crashes"),
             What::NodePaused { node } if self.group_of(node).is_none() => {
                 self.note_fault(node, Topic::Fault, "is paused")

@@ -106,3 +106,8 @@ pub fn message_name(kind: &str) -> &str {
         _ => kind,
     }
 }
+
+/// The same for each word in the simulator's description of a fault, whose own wording is part of a run's hash.
+pub fn with_message_names(text: &str) -> String {
+    text.split(' ').map(message_name).collect::<Vec<_>>().join(" ")
+}

@@ -225,10 +225,10 @@ mod tests {
     }
 
     #[test]
-    fn the_setup_comes_first_and_many_faults_follow_the_events() {
+    fn the_order_does_not_depend_on_the_number_of_faults() {
         assert_eq!(kinds(0), [Setup, Events, Servers]);
         assert_eq!(kinds(FEW_FAULTS), [Setup, Faults, Events, Servers]);
-        assert_eq!(kinds(FEW_FAULTS + 1), [Setup, Events, Faults, Servers]);
+        assert_eq!(kinds(FEW_FAULTS + 1), [Setup, Faults, Events, Servers]);
     }
 
     #[test]
@@ -241,7 +241,7 @@ mod tests {
         );
         let violation =
             Violation::new(rule::LEADER_ELECTED, "", format!("deadlock{}", "\n  a thread".repeat(20)));
-        let rows = observed(&violation, &[]);
+        let rows = observed(&violation.seen, false, &[]);
         assert_eq!((rows.len(), rows.last()), (LISTED_MAX + 2, Some(&sentence("  and 12 more"))));
     }
 
@@ -249,7 +249,7 @@ mod tests {
     fn anomalies_precede_a_list_of_threads() {
         let violation = Violation::new(rule::LEADER_ELECTED, "", "It hangs.\nThreads:\n  one");
         assert_eq!(
-            observed(&violation, &["Odd.".into()]),
+            observed(&violation.seen, false, &["Odd.".into()]),
             ["It hangs.", "Odd.", "Threads:", "  one"].map(sentence)
         );
     }

@@ -66,10 +66,20 @@ impl CallOutline {
         earlier.filter(|&row| self.rows[row].is_decision() && is_direct(&self.rows[row])).collect()
     }
 
-    /// The last decision, and the `let` behind each of its variables.
+    /// The rows whose helpers made the last decision: that of the calls in progress, the `let` behind each of its variables, and
+    /// the callers of a helper that has decided later still.
     fn deciding_rows(&self) -> Vec<usize> {
-        let Some(&last) = self.decisions().first() else { return Vec::new() };
-        [vec![last], self.definitions(last)].concat()
+        let mut rows = Vec::new();
+        let mut after = 0;
+        if let Some(&last) = self.decisions().first() {
+            rows = [vec![last], self.definitions(last)].concat();
+            after = self.within(last).end;
+        }
+        if let Some(later) = (after..self.key.unwrap_or(self.end)).rfind(|&row| self.rows[row].is_decision())
+        {
+            rows.extend(self.stack(later).skip(1));
+        }
+        rows
     }
 
     /// The rows of the same call as `row`, including that one.

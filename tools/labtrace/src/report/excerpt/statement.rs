@@ -9,8 +9,8 @@ use crate::shorten::{abridged, distinct};
 use crate::steps::SiteKind;
 use crate::syntax::StatementKind;
 
-/// The width to which a long statement is abridged: about three lines.
-const CODE_WIDTH: usize = 200;
+/// The width to which a long statement is abridged: about five lines.
+const CODE_WIDTH: usize = 320;
 
 /// The further indentation of a wrapped statement.
 const HANG: usize = 4;
@@ -64,7 +64,9 @@ impl<'a> Statement<'a> {
     }
 
     fn quoted(&self, value: &Annotation) -> String {
-        format!("`{}`", abridged(&between(self.source, start(&value.site), end(&value.site)), VALUE_WIDTH))
+        // The row's code already has its conditions in full.
+        let width = if value.site.kind == SiteKind::Arm { CODE_WIDTH } else { VALUE_WIDTH };
+        format!("`{}`", abridged(&between(self.source, start(&value.site), end(&value.site)), width))
     }
 
     /// A bare `true` or `false` is only for the statement's whole condition. Any other outcome names its own.
