@@ -54,7 +54,7 @@ fn check_vote(script: &Script, term: Term, story: &str) {
     // S0 may have timed out, and voted for itself.
     let has_voted = votes_for(2);
     script.restart();
-    script.expect_of_save(
+    script.expect(
         rule::ONE_VOTE,
         format_args!("S0 remembers after a crash that it voted for S2 in term {term}"),
         !(has_voted && votes_for(1)),
@@ -67,7 +67,7 @@ fn check_entries(script: &Script, [old, term]: [Term; 2], story: &str) {
     let has_acknowledged = script.append_entries(2, append(term, 2, NO_ENTRY, &[old], 0)).success;
     script.restart();
     let (restored, _) = script.get_state();
-    script.expect_of_save(
+    script.expect(
         rule::TERM_NEVER_FALLS,
         format_args!("after a crash, S0 is in term {term} or higher"),
         !has_acknowledged || restored >= term,

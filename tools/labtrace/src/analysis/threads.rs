@@ -53,6 +53,23 @@ fn node_of(trace: &Trace, wait: &Wait) -> usize {
     trace.execution.threads[wait.thread].node
 }
 
+/// When the statement of a wait began to wait. A `Timer` may wake up and wait again, without returning to the student's code.
+fn waiting_since(trace: &Trace, wait: &Wait) -> Duration {
+    let execution = &trace.execution;
+    let is_traced = wait.line.as_ref().is_some_and(|line| function_at(&execution.functions, line).is_some());
+    let last_run =
+        execution.activations.iter().rfind(|one| one.thread == wait.thread && one.at <= wait.since);
+    match last_run {
+        Some(last_run) if is_traced && wait.kind == WaitKind::Notification => {
+            let same = execution
+                .waits_of(Some(wait.id))
+                .take_while(|earlier| earlier.line == wait.line && earlier.since >= last_run.at);
+            same.last().unwrap_or(wait).since
+        }
+        _ => wait.since,
+    }
+}
+
 /// Since when the thread of a wait has kept its caller waiting. A handler that polls has many short waits.
 pub(super) fn pending_since(trace: &Trace, wait: &Wait) -> Duration {
     let first = trace.execution.waits_of(Some(wait.id)).last();
@@ -256,10 +273,14 @@ fn wait_chain(
             WaitKind::Lock if wait.since == at => {
                 format!("{} is waiting for a lock", thread_name(trace, wait.thread))
             }
-            _ => format!("{} has {}", thread_name(trace, wait.thread), waited(trace, wait, at - wait.since)),
+            _ => format!(
+                "{} has {}",
+                thread_name(trace, wait.thread),
+                waited(trace, wait, at - waiting_since(trace, wait))
+            ),
         };
         let pending = pending_since(trace, wait);
-        if pending + LONG <= wait.since {
+        if pending + LONG <= waiting_since(trace, wait) {
             text += &format!(", {} after its request arrived", span(at - pending));
         }
         if rows.is_empty() && alike.len() > 1 {

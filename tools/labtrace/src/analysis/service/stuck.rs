@@ -133,7 +133,7 @@ impl Case<'_> {
             self.show_delivery(first, "; neither this entry nor a later one changed its state");
         } else if has_timed_out {
             self.show(
-                self.ran_for(delivery) + ", while its handler waited",
+                self.ran_for(delivery) + ", which it received before its handler replied",
                 code::iteration(self.trace, delivery),
             );
         }

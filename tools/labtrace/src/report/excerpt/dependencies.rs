@@ -96,9 +96,10 @@ impl CallOutline {
         has_operands && !self.rows[row].is_decision() && self.siblings(row).count() == 1
     }
 
-    /// True if the call to which `row` belongs has changed a watched field, perhaps through a helper.
+    /// True if the call to which `row` belongs has written a field, perhaps through a helper. The field need not be watched.
     fn is_in_writer(&self, row: usize) -> bool {
-        self.siblings(row).any(|sibling| self.has_changes(sibling))
+        let mut rows = self.siblings(row).flat_map(|sibling| &self.rows[self.within(sibling)]);
+        rows.any(|row| row.is_write || !row.changes.is_empty())
     }
 
     fn has_changes(&self, row: usize) -> bool {
