@@ -59,7 +59,7 @@ pub(super) fn term_is_saved(script: &Script) {
     };
     script.restart();
     let (restored, _) = script.get_state();
-    script.expect_of_save(
+    script.expect(
         rule::TERM_NEVER_FALLS,
         format_args!("after a crash, S0 is in term {term} or higher"),
         restored >= term,

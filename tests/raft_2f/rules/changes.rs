@@ -45,7 +45,7 @@ pub(crate) fn change_takes_effect(test: Graded) {
         let last = check_accepts(script, Configuration::new([0]));
         check_commits(script, last);
         let saved = script.disk().log.len();
-        script.expect_of_save(
+        script.expect(
             rule::SAVED_BEFORE_ANSWER,
             format_args!("S0 persists entry {} before it counts its own replica", last.index),
             saved >= last.index,
