@@ -17,7 +17,7 @@ fn an_unsaved_vote_hides_no_other_violation() {
     };
     led().get_state(2, 1, true).violates(rule::ONE_LEADER, "in term 1");
     led().apply(0, 1, "a").violates(rule::COMMITTED_ONCE_STORED, "entry 1");
-    led().send(0, &heartbeat(0, 2)).violates(rule::MAJORITY_OF_VOTES, "from S0 only");
+    led().send(0, &heartbeat(0, 2)).violates(rule::MAJORITY_OF_VOTES, "with votes from no other server");
 }
 
 #[test]
