@@ -108,6 +108,8 @@ fn the_status_screen_and_the_hints_follow_the_same_failure() {
     // The follower always truncates its log.
     grades["2b::refused_votes_keep_timer"] = grade(Some("UP_TO_DATE_VOTE"));
     grades["2b::old_append_after_newer"] = grade(Some("ONLY_CONFLICTS_GO"));
+    // Otherwise the earlier task would come first.
+    grades["2b::old_append_after_newer"]["is_regression"] = true.into();
     fs::create_dir(target.path().join("lab")).expect("a folder can be made");
     fs::write(target.path().join("lab/status.json"), serde_json::json!({ "tests": grades }).to_string())
         .expect("it can be written");

@@ -291,8 +291,13 @@ fn applying_an_answer_backs_up_a_module_that_is_a_folder() {
 
     // What the new code cannot pass would otherwise count as a regression.
     let grades = read(&kit.join("target/lab/status.json"));
-    assert!(grades.contains("2a::fault_storm") && grades.contains("2b::refused_by_later_term"), "{grades}");
-    assert!(["2b::fault_storm", "2c::", "3a::"].iter().all(|id| !grades.contains(id)), "{grades}");
+    assert!(grades.contains("2a::fault_storm") && grades.contains("2b::applies_in_order"), "{grades}");
+    assert!(
+        ["2b::refused_by_later_term", "2b::fault_storm", "2c::", "3a::"]
+            .iter()
+            .all(|id| !grades.contains(id)),
+        "{grades}"
+    );
 
     assert!(apply(kit, &["2b", "2"]).starts_with("Your files already have"));
     assert!(!kit.join(".raftlab/backups/2").exists());

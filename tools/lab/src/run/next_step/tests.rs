@@ -223,13 +223,17 @@ fn the_stage_that_was_just_completed_is_named_with_its_score() {
 }
 
 #[test]
-fn a_failure_beside_a_todo_is_stated_until_the_next_edit() {
+fn a_failure_beside_a_todo_is_stated_in_a_started_task_until_the_next_edit() {
     let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
     let test = catalog.test("2a::vote_table").unwrap();
-    for (source, is_stated) in [("now", true), ("before", false)] {
+    for (source, is_regression, is_stated) in
+        [("now", true, true), ("before", true, false), ("now", false, false)]
+    {
         let reached = last(Some(Class::NotStarted), "write this next, in raft.rs:2:5: 2A: one");
         let notes = vec!["S0 did not reply".into()];
-        grades.tests.insert(test.id.clone(), SavedGrade { source: source.into(), notes, ..reached });
+        grades
+            .tests
+            .insert(test.id.clone(), SavedGrade { source: source.into(), notes, is_regression, ..reached });
         let work = work(&catalog, &grades, TEXT);
         for text in [work.describe(""), work.guidance(test)] {
             assert!(text.contains("2A: one") && text.contains("S0 did not reply") == is_stated, "{text}");
