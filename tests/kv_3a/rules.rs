@@ -166,7 +166,7 @@ pub(super) fn lone_leader_lets_go(test: Graded) {
         script.raft.end_rules();
         script.ask(&put_of(0xc1, 2, "k", "b"));
         if script.raft.world().seed().is_multiple_of(3) {
-            script.commit_at_timeout(&get_of(0xc2, 2, "k"), &get_of(0xc2, 3, "k"));
+            script.commit_at_timeout(&get_of(0xc3, 1, "k"), &get_of(0xc3, 2, "k"));
         } else {
             script.commit_at_timeout(&put_of(0xc1, 3, "k", "c"), &put_of(0xc1, 4, "k", "d"));
         }

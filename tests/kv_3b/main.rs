@@ -269,3 +269,10 @@ fn use_snapshots(kv: &mut KvCluster, workload: Use) {
 
 /// A load under which one client issues as many operations as several normally would.
 const DENSE: Load = Load { keys: 3, gets: 0.4, puts: 0.15, rest: Duration::from_millis(6) };
+
+/// One server gets random requests and duplicates. In between, it restarts, installs snapshots, or commits a request late.
+/// A model of the contract judges each reply.
+#[allow(dead_code, reason = "earlier catalogues lack this test")]
+fn random_requests(test: Graded) {
+    test.with_service_model();
+}

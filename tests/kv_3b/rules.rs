@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use harness::{Graded, Rule, ServiceScript, append_of, get_of, heartbeat, put_of, rule};
-use labraft::{InstallSnapshotArgs, Term};
+use harness::{Graded, Rule, ServiceScript, append_of, get_of, put_of, rule};
+use labraft::Term;
 
 /// The client whose operation is covered by a snapshot.
 const EARLY: u64 = 0xc1;
@@ -82,9 +82,8 @@ pub(super) fn snapshot_becomes_state(test: Graded) {
 
 /// S0 starts empty, and wins an election before its service has received a snapshot from Raft.
 fn lead_before_install(script: &mut ServiceScript) {
-    let (led, _) = script.raft.get_state();
     script.hold_service();
-    install_own_snapshot(script, led);
+    script.install_own_snapshot();
     script.release_service();
     let value = script.ask(&get_of(LATE, 1, "early"));
     script.raft.expect(
@@ -123,22 +122,8 @@ fn restart_from_snapshot(script: &mut ServiceScript, write: fn(&ServiceScript)) 
 
 /// S0 starts empty, receives a snapshot that covers two appends, and is elected. Returns its term.
 fn receive_snapshot(script: &mut ServiceScript, write: fn(&ServiceScript)) -> Term {
-    let led = lead_with_snapshot(script, write);
-    install_own_snapshot(script, led)
-}
-
-/// Replaces S0, the leader of term `led`, with an empty server that receives its snapshot and is elected. Returns the new
-/// term. Only the student's service knows its snapshot format, so the test cannot make one up.
-fn install_own_snapshot(script: &mut ServiceScript, led: Term) -> Term {
-    script.raft.crash();
-    let (last, snapshot) = (script.raft.disk().last_included, script.raft.disk_snapshot());
-    script.replace();
-    let term = led + 10;
-    script.raft.append_entries(1, heartbeat(term, 1));
-    let (last_included_index, last_included_term) = (last.index, last.term);
-    let args = InstallSnapshotArgs { term, leader_id: 1, last_included_index, last_included_term, snapshot };
-    script.raft.install_snapshot(1, args);
-    script.raft.elect_after(term)
+    lead_with_snapshot(script, write);
+    script.install_own_snapshot()
 }
 
 /// S0 is elected, executes `write` and two appends, and takes a snapshot that covers them. Returns its term.
@@ -167,7 +152,7 @@ fn check_deduplicates(script: &ServiceScript) {
     }
     let late = script.send(&append);
     script.raft.wait_until(Duration::from_secs(2), Duration::from_millis(10), || late.is_over());
-    let value = script.ask(&get_of(CONTROL, 3, "control"));
+    let value = script.ask(&get_of(CONTROL, 2 + u64::from(reads_last(script)), "control"));
     script.raft.expect(
         rule::EXECUTED_ONCE,
         "get(\"control\") returns \"a\"",

@@ -52,6 +52,7 @@ fn overlap(script: &mut ServiceScript, (index, bytes): (Index, Bytes), unlocks: 
     });
     let get = script.send(&get_of(2, 1, "k"));
     script.raft.sleep(CONFIRMED);
+    let was_waiting = !get.is_over();
     is_installing.set(true);
     script.raft.install_snapshot(
         1,
@@ -70,5 +71,9 @@ fn overlap(script: &mut ServiceScript, (index, bytes): (Index, Bytes), unlocks: 
             value.as_deref().unwrap_or_default()
         ),
     );
-    [0, 1].map(|thread| left[thread].get() == 0)
+    let has_stalled = [0, 1].map(|thread| left[thread].get() == 0);
+    if was_waiting && has_stalled == [true, true] && value.is_some() {
+        script.probe("get that stalled during a stalled install, and returned a value");
+    }
+    has_stalled
 }

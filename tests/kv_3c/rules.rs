@@ -25,7 +25,7 @@ pub(super) fn gets_leave_no_entry(test: Graded) {
 fn check_gets_skip_log(script: &ServiceScript, last: u64, has_puts: bool) {
     let before = script.raft.disk().log.len();
     for number in last + 1..=last + GETS {
-        let put = has_puts.then(|| script.send(&put_of(1, number, "other", "x")));
+        let put = has_puts.then(|| script.send(&put_of(3, number - last, "other", "x")));
         check_value(script, number, "a", "put(\"k\", \"a\") completed");
         if let Some(put) = put {
             _ = script.wait_let_go(&put, "it can reach its peers");
@@ -43,7 +43,7 @@ fn check_gets_skip_log(script: &ServiceScript, last: u64, has_puts: bool) {
 }
 
 /// A new leader has no read index until it commits an entry in its own term. The get itself can be that entry. An
-/// isolated leader has none either, even if an earlier get is still about to obtain one.
+/// isolated leader has none either, even if an earlier get is still about to obtain one, or its last replies were delayed.
 pub(super) fn falls_back_to_log(test: Graded) {
     test.with_service_script(3, None, |script| {
         script.raft.elect();
@@ -51,6 +51,11 @@ pub(super) fn falls_back_to_log(test: Graded) {
         script.ask(&put_of(1, 1, "k", "a"));
         check_value(script, 2, "a", "put(\"k\", \"a\") completed");
         overlap_gets(script);
+        script.sweep_late_replies(
+            |client| put_of(client, 1, "k", "b"),
+            |client| get_of(client, 1, "k"),
+            |_| true,
+        );
     });
 }
 
@@ -104,7 +109,7 @@ pub(super) fn waits_until_executed(test: Graded) {
         // This write commits all earlier entries, but gets no reply yet.
         script.send(&put_of(3, 1, "other", "c"));
         script.raft.sleep(Duration::from_millis(50));
-        let get = script.send(&get_of(2, 1, "k"));
+        let get = script.send(&get_of(4, 1, "k"));
         let is_long = script.raft.world().seed().is_multiple_of(2);
         script.raft.sleep(if is_long { Duration::from_secs(6) } else { Duration::from_millis(20) });
         script.release_service();
@@ -121,7 +126,7 @@ pub(super) fn waits_until_executed(test: Graded) {
                 value.as_deref().unwrap_or_default()
             ),
         );
-        check_value(script, 2, "b", "put(\"k\", \"b\") completed");
+        check_value(script, 1, "b", "put(\"k\", \"b\") completed");
     });
 }
 

@@ -66,3 +66,9 @@ fn lost_answers(test: Graded) {
 fn swap_storm(test: Graded) {
     test.with_any_service(LIMIT, |kv| kv.storm_over_swaps(Duration::from_secs(15), 20));
 }
+
+/// Like `3b::random_requests`, with swaps.
+#[allow(dead_code, reason = "earlier catalogues lack this test")]
+fn random_requests(test: Graded) {
+    test.with_swap_model();
+}

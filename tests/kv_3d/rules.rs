@@ -48,7 +48,7 @@ pub(super) fn swap_table(test: Graded) {
     });
 }
 
-/// Swaps are retried after other clients have changed the value, at a new leader, and after a restart from a snapshot.
+/// Swaps are retried after other clients have changed the value, at a new leader, and after a snapshot is restored or installed.
 /// Each retry gets the original reply and has no effect. Swaps that fail still lead to snapshots.
 pub(super) fn repeated_swap(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
@@ -69,8 +69,13 @@ pub(super) fn repeated_swap(test: Graded) {
         script.check_late_duplicates(rule::REPEATED_SWAP, &cases);
         check_repeated(script, &swaps, 3, "", "both swaps also arrived before S0 had reapplied its log");
         script.make_snapshot(4);
-        script.restart_as_leader();
-        check_repeated(script, &swaps, 4, "", "in between, S0 took a snapshot and restarted");
+        if script.raft.world().seed() % 2 == 1 {
+            script.restart_as_leader();
+            check_repeated(script, &swaps, 4, "", "in between, S0 took a snapshot and restarted");
+        } else {
+            script.install_own_snapshot();
+            check_repeated(script, &swaps, 4, "", "in between, S0 started empty and received a snapshot");
+        }
         script.check_log_stays_short("failed swaps", |number, key| swap_of(9, number, key, "a", "b"));
     });
 }

@@ -112,7 +112,7 @@ fn slow_answer(test: Graded) {
 }
 
 /// The reply confirming an acquisition is lost. The next such reply is delayed by over a lease period, while another
-/// client takes over the lock. The last is delayed by half a lease period, and then the holder is disconnected.
+/// client takes over the lock. The last is delayed by part of a lease period, and then the holder is disconnected.
 /// Returns `None`, with the lock held, if `acquire` does not wait for that reply.
 fn delay_acquisitions(programs: &mut Programs<'_>) -> Option<()> {
     let lease = programs.lease();
@@ -133,7 +133,7 @@ fn delay_acquisitions(programs: &mut Programs<'_>) -> Option<()> {
     programs.release(0);
 
     let late = programs.begin_acquire_unanswered(0)?;
-    programs.sleep(lease * 2 / 5);
+    programs.sleep_part_of_lease("an acquisition");
     programs.kv.servers.release(|_| true);
     programs.sleep(lease / 20);
     programs.cut_off(0);

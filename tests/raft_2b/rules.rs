@@ -51,6 +51,7 @@ pub(super) fn start_appends(test: Graded) {
 pub(super) fn sends_entries(test: Graded) {
     test.with_script(3, |script| {
         script.answer_appends_truthfully(&[FollowerLog::default(), FollowerLog::default()]);
+        script.check_previous_entries(&[]);
         let term = script.elect();
         for index in 1..=3 {
             let text = format!("c{index}");
@@ -257,6 +258,7 @@ pub(super) fn backs_up(test: Graded) {
         script.replicate(1, append(8, 1, entry_id(10, 6), &[], 0));
         let log = |terms| FollowerLog { hints, ..FollowerLog::new(terms) };
         let logs = script.answer_appends_truthfully(&[log(followers[which]), log(leaders)]);
+        script.check_previous_entries(leaders);
         let term = script.elect();
         script.start_as_leader(&command("a"));
         let wanted: Vec<Term> = leaders.iter().copied().chain([term]).collect();
@@ -289,6 +291,7 @@ pub(super) fn late_refusals(test: Graded) {
         // S1's log is empty, so it rejects every heartbeat; the rejections reach S0 only later.
         let logs = script.answer_appends_truthfully(&[FollowerLog::default(), FollowerLog::new(&[1])]);
         script.hold_replies(1);
+        script.check_previous_entries(&[1]);
         let term = script.elect();
         script.sleep(Duration::from_secs(1));
         script.release();

@@ -301,6 +301,7 @@ pub(super) fn leader_sends_snapshot(test: Graded) {
         };
         script.wait_for_cut(4);
         script.answer_appends_truthfully(&[FollowerLog::with_hints(&[]), FollowerLog::with_hints(&[2; 6])]);
+        script.check_previous_entries(&[2; 6]);
         let term = script.elect_after(2);
         check_snapshot_sent(script, bytes, term);
         let goes_on =

@@ -2,6 +2,8 @@
 //!
 //! S0 is the student's server, and the harness simulates the others: see `Script`.
 
+mod late_replies;
+
 use std::time::Duration;
 
 use harness::{
@@ -115,6 +117,8 @@ pub(super) fn asks_after_the_call(test: Graded) {
 }
 
 /// Replies to earlier requests arrive during a read. They were sent before the read began.
+///
+/// Then each kind of reply is delayed for part of an election timeout, while a new leader could be elected.
 pub(super) fn old_answers(test: Graded) {
     test.with_script(3, |script| {
         lead(script);
@@ -129,6 +133,7 @@ pub(super) fn old_answers(test: Graded) {
         script.release_held();
         let index = script.wait_read(&read);
         check_unconfirmed(script, index, "every reply it received was sent before the read began");
+        late_replies::sweep(script);
     });
 }
 

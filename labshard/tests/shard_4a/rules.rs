@@ -161,6 +161,11 @@ pub(super) fn installed_shard_serves(test: Graded) {
         group.check_deposed(
             &requests.map(|args| RequestCase::allowing(args, |reply| *reply == Outcome::NotHere)),
         );
+        group.sweep_late_replies(
+            |client| put_to(1, "d", client, 1),
+            |client| ExecuteArgs { action: Action::Get, ..put_to(1, "", client, 1) },
+            |reply| *reply != Outcome::NotHere,
+        );
     });
 }
 
@@ -334,14 +339,24 @@ pub(super) fn number_goes_along(test: Graded) {
 }
 
 /// A decommissioned or leaderless group never replies `NotHere`, so the client must move on without waiting for that
-/// reply.
+/// reply. On even seeds, the configuration changes only after the client has been waiting for a while.
 pub(super) fn silent_group_is_left(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.configure("1 XXXXXXXX");
         let client = store.new_client();
         store.append(&client, [0]);
+        if store.seed() % 2 == 1 {
+            store.configure("2 YYYYYYYY");
+            store.make_unavailable(X);
+            store.append(&client, [0]);
+            return;
+        }
+        store.affect::<ExecuteArgs>(Leg::Request, Effect::Lose(1.0));
+        let waiting = store.begin_append(&client, 0);
+        store.sleep_ms(5_000);
         store.configure("2 YYYYYYYY");
+        store.heal();
         store.make_unavailable(X);
-        store.append(&client, [0]);
+        store.wait(waiting);
     });
 }

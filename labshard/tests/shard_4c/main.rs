@@ -197,3 +197,9 @@ fn stalled(test: Graded) {
 fn fault_storm(test: Graded) {
     test.with_groups(THREE, |store| store.storm(Duration::from_secs(12)));
 }
+
+/// Like `3b::random_requests`, while shards migrate to another group and back.
+#[allow(dead_code, reason = "earlier catalogues lack this test")]
+fn random_requests(test: Graded) {
+    test.with_group_model();
+}

@@ -233,9 +233,11 @@ pub(super) fn names_lock_holder(test: Graded) {
         let [writer, reader] = [0xc1, 0xc2].map(|client| attempt_of(client, 1));
         group.prepare(writer, &[append("k2", "a")], &[]);
         group.prepare(reader, &[get("read2")], &[""]);
-        let check = |key: &str, expected: Option<TransactionId>, story: &str| {
+        let mut number = 0;
+        let mut check = |key: &str, expected: Option<TransactionId>, story: &str| {
+            number += 1;
             // The reply may be out of date, so this get first brings S0 up to date.
-            group.execute(&ExecuteArgs { action: Action::Get, ..append_to(1, "", 0xc0, 1) });
+            group.execute(&ExecuteArgs { action: Action::Get, ..append_to(1, "", 0xc0, number) });
             let reply = group.ask(&LockHolderArgs { key: key.into() });
             let seen = format!("{story}, but S0 replied {reply:?} to LockHolder({key:?})");
             group.raft.expect(

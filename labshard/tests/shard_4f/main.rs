@@ -114,3 +114,9 @@ fn fault_storm(test: Graded) {
         store.transaction_storm(Duration::from_secs(12), true)
     });
 }
+
+/// Like `4c::random_requests`, with the requests of two-phase commit and of recovery.
+#[allow(dead_code, reason = "earlier catalogues lack this test")]
+fn random_requests(test: Graded) {
+    test.with_participant_model();
+}

@@ -12,6 +12,9 @@ const IN_DOUBT: u64 = 0xc1;
 const COMMITTED: u64 = 0xc2;
 const ABORTED: u64 = 0xc3;
 
+/// The client whose attempt is in doubt too, but only reads the shard.
+const READER: u64 = 0xc4;
+
 /// Freeze does not wait for locks, and nothing changes the shard afterwards.
 pub(super) fn frozen_shard_rejects(test: Graded) {
     test.with_participant_script(None, |script| {
@@ -94,13 +97,23 @@ fn check_snapshot<'a>(mut group: GroupScript<'a>, recover: fn(&mut GroupScript<'
     check_prepared(&mut group, rule::TRANSACTIONS_IN_SNAPSHOT, story);
 }
 
-/// Leaves an attempt in doubt on shard 1.
+/// Leaves two attempts in doubt on shard 1.
 fn prepare(group: &GroupScript<'_>) {
     group.prepare(attempt_of(IN_DOUBT, 1), &[append("k1", "a"), get("k1"), get("read1")], &["a", ""]);
+    group.prepare(attempt_of(READER, 1), &[get("seen1")], &[""]);
 }
 
-/// Checks that the attempt of [`prepare`] still has its locks, and commits it.
+/// Checks that the attempts of [`prepare`] still have their locks, and commits them.
 fn check_prepared(group: &mut GroupScript<'_>, rule: Rule, story: &str) {
+    let reader = attempt_of(READER, 1);
+    let writer = prepare_of(attempt_of(0xd4, 1), &[append("seen1", "x")]);
+    group.check_reply(
+        &writer,
+        Vote::Locked(reader),
+        rule,
+        &format!("{reader:?} had read \"seen1\"; {story}"),
+    );
+    group.resolve(reader, 1, Commit);
     let id = attempt_of(IN_DOUBT, 1);
     for (client, key) in (0xd1..).zip(["k1", "read1"]) {
         let story = format!("{id:?} had locked {key:?}; {story}");

@@ -12,6 +12,7 @@ use labraft::{ApplyMsg, EntryId, Index};
 use labrpc::Leg;
 
 pub(super) fn commits_by_majority(script: &mut Script) {
+    script.check_previous_entries(&[]);
     script.elect();
     [2, 3, 4].iter().for_each(|&peer| script.silence(peer));
     script.start_as_leader(&command("a"));
@@ -108,6 +109,7 @@ fn stale_suffix(script: &Script, committed: EntryId) {
 }
 
 pub(super) fn commit_travels(script: &mut Script) {
+    script.check_previous_entries(&[]);
     script.answer_appends_truthfully(&[FollowerLog::default(), FollowerLog::default()]);
     script.elect();
     script.start_as_leader(&command("a"));

@@ -27,6 +27,7 @@ pub(super) fn lost_and_overtaken(script: &mut Script) {
     ]);
     let (lost, held) =
         (affect(script, Leg::Request, Effect::Lose(1.0)), affect(script, Leg::Reply, Effect::Hold));
+    script.check_previous_entries(&[term; COVERED]);
     script.elect_after(term);
     script.sleep(if is_extreme(seed) { LONG_TIME } else { Duration::from_millis(400) });
     script.world().remove_rule(lost);

@@ -21,6 +21,15 @@ pub fn share<T>(context: &Context, cases: impl IntoIterator<Item = T>) -> impl I
     cases.into_iter().skip((context.world().seed() % SEEDS as u64) as usize).step_by(SEEDS)
 }
 
+/// This seed's part, from 1 to 20, and a delay of that many sixteenths of `interval`. The last four exceed the interval.
+pub fn swept_delay(context: &Context, interval: Duration) -> (u32, Duration) {
+    context.probe(ENUMERATED_PROBE);
+    let place = (context.world().seed() % SEEDS as u64) as u32;
+    // The stride spreads even the three seeds of `cargo test` over the interval.
+    let part = place * 7 % SEEDS as u32 + 1;
+    (part, interval * part / 16)
+}
+
 /// True on one seed in ten. A test then also tries a long time or a large count, which would be slow on every seed.
 pub fn is_extreme(seed: u64) -> bool {
     seed % 10 == 3

@@ -19,6 +19,8 @@ mod timeline;
 pub mod decoder;
 mod fake_servers;
 mod keys;
+#[doc(hidden)]
+pub mod model;
 mod races;
 mod retries;
 mod script;

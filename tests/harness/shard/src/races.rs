@@ -26,8 +26,8 @@ impl Register for ShardRegister {
         append_to(1, token, client, 1)
     }
 
-    fn filler(client: u64, number: u64, value: &str) -> ExecuteArgs {
-        put_to(SPARE, value, client, number)
+    fn filler(client: u64, value: &str) -> ExecuteArgs {
+        put_to(SPARE, value, client, 1)
     }
 
     fn get(client: u64) -> ExecuteArgs {

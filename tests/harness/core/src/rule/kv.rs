@@ -90,6 +90,10 @@ rules! {
     SNAPSHOT_BECOMES_STATE =
         safety("an installed snapshot replaces the state of the service", "Raft 7").about(SERVICE);
     SESSIONS_IN_SNAPSHOT = safety("a snapshot contains each client's session", "Raft 7, 8").about(SERVICE);
+    STATE_SURVIVES = safety(
+        "every reply reflects each earlier request exactly once, however the state has reached this server",
+        "Raft 7, 8",
+    ).about(SERVICE);
     HANDLER_LETS_GO = liveness(
         "a handler times out after a few hundred milliseconds, even if its server still considers itself leader",
         "handout 3A, waiting",

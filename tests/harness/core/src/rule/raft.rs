@@ -209,6 +209,8 @@ rules! {
         "a leader repairs a follower's log without delay",
         "end of Raft 5.3; median over all seeds",
     ).owned_by(&["2b::backup_time"]).about(REPLICATION);
+    NO_ENTRY_OF_LATER_TERM =
+        safety("AppendEntries carries no entry of a later term than its own", "Raft 5.3").about(LOGS);
     TERMS_RISE_ALONG_LOG = safety("terms never decrease along a log", "Raft 5.3").about(LOGS);
     LOG_MATCHING = safety(
         "if two logs contain an entry with the same index and term, they are identical up to that entry",

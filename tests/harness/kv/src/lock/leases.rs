@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use harness_core::cases::swept_delay;
 use harness_core::rule;
 use labkv::Token;
 use labrpc::Leg;
@@ -60,7 +61,7 @@ impl Programs<'_> {
         record.strip_prefix(&format!("{} ", token.0))?.strip_suffix(" 0")?.parse().ok()
     }
 
-    /// The reply to one of C0's renewals takes more than half a lease, and C0 is then disconnected. C1 takes over a lease
+    /// The reply to one of C0's renewals is delayed, and C0 is then disconnected. C1 takes over a lease
     /// after it saw that renewal. The lock must be free, and is left free.
     pub fn delay_renewal(&mut self) {
         let (holder, waiter, lease) = (0, 1, self.lease());
@@ -68,7 +69,7 @@ impl Programs<'_> {
         let waiting = self.begin_acquire(waiter);
         let hold = self.hold_messages(holder, "Swap", Leg::Reply);
         self.wait_for_held(hold);
-        self.sleep(lease * 3 / 5);
+        self.sleep_part_of_lease("a renewal");
         self.deliver_held(holder);
         self.sleep(POLL);
         self.cut_off(holder);
@@ -79,6 +80,37 @@ impl Programs<'_> {
         self.release(waiter);
     }
 
+    /// Sleeps for this seed's part of a lease, or a little longer than a lease, while the reply to `request` is held.
+    #[doc(hidden)]
+    pub fn sleep_part_of_lease(&mut self, request: &str) {
+        let (part, delay) = swept_delay(self.kv.servers.context(), self.lease());
+        if !self.kv.servers.world().held().is_empty() {
+            self.kv.servers.context().probe(format_args!("delays within a lease: {request}, part {part}"));
+        }
+        self.sleep(delay);
+    }
+
+    /// The reply to C0's first get in `acquire` is delayed, while C1 also tries to acquire the lock. Then the same happens to
+    /// C0's swap. The lock must be free, and is left free.
+    #[doc(hidden)]
+    pub fn delay_contended_acquisitions(&mut self) {
+        for kind in ["Get", "Swap"] {
+            // C0 may still be finishing its last release.
+            self.sleep(self.lease() / 10);
+            let hold = self.hold_messages(0, kind, Leg::Reply);
+            let late = self.begin_acquire(0);
+            self.wait_for_held(hold);
+            let calls = [late, self.begin_acquire(1)];
+            self.sleep_part_of_lease(&format!("a contended {kind}"));
+            self.deliver_held(0);
+            let first = self.wait_for_first(&calls);
+            self.sleep(self.lease());
+            self.release(first);
+            self.wait(&calls[1 - first]);
+            self.release(1 - first);
+        }
+    }
+
     /// The reply to C0's release is delayed, while C1 acquires the lock. The lock must be free, and is left free.
     pub fn delay_release(&mut self) {
         let (holder, waiter) = (0, 1);
@@ -87,7 +119,7 @@ impl Programs<'_> {
         let hold = self.hold_messages(holder, "Swap", Leg::Reply);
         let release = self.begin(holder, Program::release);
         self.wait_for_held(hold);
-        self.sleep(self.lease() / 4);
+        self.sleep_part_of_lease("a release");
         self.deliver_held(holder);
         self.wait(&release);
         self.wait(&waiting);

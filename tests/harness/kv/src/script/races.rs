@@ -18,9 +18,6 @@ use super::server::{Sent, ServiceScript, append_of, get_of, put_of};
 /// Each request comes from a new client, because an earlier one may still be waiting.
 const FIRST_CLIENT: u64 = 0x100;
 
-/// The client that makes the log reach its limit.
-const FILLER: u64 = 0xf0;
-
 /// A lab's requests for one key.
 #[doc(hidden)]
 pub trait Register {
@@ -33,7 +30,7 @@ pub trait Register {
     fn open(_script: &ServiceScript) {}
     fn append(client: u64, token: &str) -> Self::Write;
     /// A put to another key.
-    fn filler(client: u64, number: u64, value: &str) -> Self::Write;
+    fn filler(client: u64, value: &str) -> Self::Write;
     fn get(client: u64) -> Self::Read;
     /// False for a reply that rejects the write.
     fn is_executed(_reply: &Self::Written) -> bool {
@@ -54,8 +51,8 @@ impl Register for KvRegister {
         append_of(client, 1, "k", token)
     }
 
-    fn filler(client: u64, number: u64, value: &str) -> Self::Write {
-        put_of(client, number, "busy", value)
+    fn filler(client: u64, value: &str) -> Self::Write {
+        put_of(client, 1, "busy", value)
     }
 
     fn get(client: u64) -> Self::Read {
@@ -271,7 +268,7 @@ impl<'a, R: Register> Race<'a, R> {
 
     fn fill_log(&mut self) {
         let filler =
-            R::filler(FILLER, self.next_request(), &"x".repeat(self.script.limit.get().unwrap_or(0)));
+            R::filler(FIRST_CLIENT + self.next_request(), &"x".repeat(self.script.limit.get().unwrap_or(0)));
         self.script.send(&filler);
     }
 

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use harness_core::limits::{ANSWER_WITHIN, LET_GO_WITHIN, OPERATION_WITHIN, POLL_INTERVAL, SCRIPT_POLL};
 use harness_core::{Context, Task, node_of, rule};
-use harness_raft::Script;
+use harness_raft::{Script, heartbeat, snapshot};
 use kv_adapter::{ClientHandle, start_service};
 use labkv::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
-use labraft::{Bytes, PersistentState, Persister};
+use labraft::{Bytes, InstallSnapshotArgs, PersistentState, Persister, Term};
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Disk, Handlers, NodeId, Peer, Request};
 
@@ -87,22 +87,31 @@ impl ServiceScript {
     where
         R: Request<Reply = Result<T, WrongLeader>> + Clone + Debug,
     {
+        self.retry(|| self.send(args)).1
+    }
+
+    /// Like [`ServiceScript::ask`], for any way to send a request. Also returns the attempt that succeeded.
+    pub(super) fn retry<T: Clone>(
+        &self,
+        send: impl Fn() -> Sent<Result<T, WrongLeader>>,
+    ) -> (Sent<Result<T, WrongLeader>>, T) {
         let deadline = self.raft.deadline(OPERATION_WITHIN);
         let mut refusals = 0;
         loop {
-            let sent = self.send(args);
+            let sent = send();
             deadline.wait_until(SCRIPT_POLL, || sent.is_over());
             match sent.answer() {
-                Some(Ok(value)) => return value,
+                Some(Ok(value)) => return (sent, value),
                 Some(Err(WrongLeader)) => refusals += 1,
                 None => {}
             }
             if deadline.has_passed() {
+                let call = &sent.call;
                 self.raft.fail(
                     rule::LEADER_ANSWERS,
-                    format_args!("S0, which was elected and can reach its peers, executes {args:?}"),
+                    format_args!("S0, which was elected and can reach its peers, executes {call}"),
                     format_args!(
-                        "S0 has not replied Ok to {args:?} after {} s; it replied WrongLeader \
+                        "S0 has not replied Ok to {call} after {} s; it replied WrongLeader \
                          {refusals} times",
                         OPERATION_WITHIN.as_secs()
                     ),
@@ -215,6 +224,19 @@ impl ServiceScript {
         let (term, _) = self.raft.get_state();
         self.raft.restart();
         self.raft.elect_after(term);
+    }
+
+    /// Replaces S0 with an empty server that receives its snapshot and is elected. Returns the new term. Only the student's
+    /// service knows its snapshot format, so a test cannot make one up.
+    pub fn install_own_snapshot(&mut self) -> Term {
+        let term = self.raft.get_state().0 + 10;
+        self.raft.crash();
+        let last = self.raft.disk().last_included;
+        let args = InstallSnapshotArgs { snapshot: self.raft.disk_snapshot(), ..snapshot(term, 1, last) };
+        self.replace();
+        self.raft.append_entries(1, heartbeat(term, 1));
+        self.raft.install_snapshot(1, args);
+        self.raft.elect_after(term)
     }
 
     /// Replaces S0 with a new server that has an empty disk.

@@ -27,15 +27,14 @@ impl ServiceScript {
         R: Request<Reply = Result<T, WrongLeader>> + Clone + Debug,
     {
         let (world, server) = (self.raft.world(), node_of(0));
-        let hold = || (1..self.raft.servers()).for_each(|peer| self.raft.hold_replies(peer));
-        hold();
+        self.raft.hold_all_replies();
         let sent = self.send(first);
         self.raft.wait_until(LET_GO_WITHIN, POLL, || sent.is_over());
         let timeout = self.raft.now() - sent.begun;
         self.raft.release();
         self.ask(first);
 
-        hold();
+        self.raft.hold_all_replies();
         let sent = self.send(second);
         // A handler may wake up several times. Even seeds aim at its last wake-up, and odd seeds at its first.
         let is_last = world.seed().is_multiple_of(2);

@@ -10,6 +10,7 @@ use labraft::{
 use super::commit_history::CommitHistory;
 use super::configurations::Configurations;
 use super::dense_maps::Recent;
+use super::entry_terms::check_entry_terms;
 use super::log_matching::ObservedEntries;
 use super::raft_event::RaftEvent;
 use crate::entry_id::{NO_ENTRY, entry_id, last_sent_entry, previous_entry};
@@ -282,6 +283,7 @@ impl ClusterState {
     fn entries_left(&mut self, from: Incarnation, args: &AppendEntriesArgs) -> Result<(), Violation> {
         self.latest_leader = self.latest_leader.max(Some((args.term, from.server)));
         self.observed.note_leader(args.term, from.server)?;
+        check_entry_terms(from.server, args)?;
         self.learn(from.server, previous_entry(args), &args.entries)?;
         let last = last_sent_entry(args);
         if !self.knows_logs() && last.term == args.term {

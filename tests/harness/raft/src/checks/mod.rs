@@ -17,6 +17,7 @@ mod durability;
 mod election_history;
 mod election_restriction;
 mod election_safety;
+pub(crate) mod entry_terms;
 mod heartbeats;
 mod information_flow;
 mod leader_completeness;

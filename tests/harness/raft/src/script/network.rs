@@ -24,6 +24,13 @@ impl Script {
         self.holding.borrow_mut().insert(peer, rule);
     }
 
+    /// Like [`Script::hold_replies`], for every peer.
+    pub fn hold_all_replies(&self) {
+        for peer in 1..self.servers() {
+            self.hold_replies(peer);
+        }
+    }
+
     /// Drops all of S0's requests from now on.
     pub fn lose_requests(&self) {
         self.request_rule(Links::From(node_of(S0)));

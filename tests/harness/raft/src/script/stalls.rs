@@ -30,6 +30,7 @@ impl Script {
     /// Submits `command` to S0 on a thread that stalls for `stall` within its next few steps.
     pub fn stall_over_start(&self, command: Command, stall: Duration) {
         let targeted_stalls = self.targeted_stalls.clone();
+        self.sent_entries.forget_log();
         self.server.begin_start(self.world(), command, move || targeted_stalls.stall_here(stall), |_| ());
     }
 

@@ -77,11 +77,10 @@ impl CallLog {
         let gets = operations.iter().filter(|operation| matches!(operation, Operation::Get(_))).count();
         let fails = |mismatch: &Mismatch, operation: &Operation| matches!(operation, Operation::Expect(key, value) if *key == mismatch.key && *value != mismatch.value);
         self.context.probe(if result.is_ok() { "committed transaction" } else { "mismatch" });
+        // A single get is atomic by itself, so it may run as a plain get.
+        let needs_commit = !matches!(operations[..], [] | [Operation::Get(_)]);
         let why = match result {
-            Ok(_)
-                if !operations.is_empty()
-                    && !own.iter().any(|attempt| attempts.may_have_committed(attempt)) =>
-            {
+            Ok(_) if needs_commit && !own.iter().any(|attempt| attempts.may_have_committed(attempt)) => {
                 "None of its attempts has committed.".into()
             }
             Ok(values) if values.len() != gets => {

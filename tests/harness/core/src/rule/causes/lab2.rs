@@ -35,6 +35,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
     "2b" {
         CONSISTENCY_CHECK:
             "heartbeats skip the consistency check, or the check does not handle a log that is too short";
+        NO_ENTRY_OF_LATER_TERM: "a thread from an earlier term checks that its server is leader, but not that the term is the same";
         LOG_MATCHING:
             "an entry is at the wrong index, or it was overwritten without truncating the entries after it";
         UP_TO_DATE_VOTE: "logs are not compared, or are compared only by length";

@@ -42,6 +42,8 @@ pub(super) const CAUSES: &[Cause] = causes! {
         SNAPSHOT_FREES_LOG: "the snapshot is taken at an old index, so the log stays above the limit";
         ONE_SNAPSHOT_AT_A_TIME:
             "snapshots are taken in the background, and each entry starts another until the first is saved";
+        STATE_SURVIVES: "part of the state is missing from the snapshot, or is not replaced when a snapshot is installed";
+        STATE_SURVIVES: "the state is changed by a handler, or only while a handler is waiting";
         EXECUTED_ONCE, SESSIONS_IN_SNAPSHOT:
             "the snapshot omits the sessions, or they are not restored on both restart and install";
         READS_WHAT_WAS_WRITTEN, WRITES_STAY:
@@ -68,6 +70,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
     "3d" {
         SWAPS_THE_EXPECTED: "the reply contains the new value, or the value is read after it was replaced";
         REPEATED_SWAP: "the session does not cache the swap's reply, or swaps are not deduplicated";
+        STATE_SURVIVES: "a cached reply is missing from the snapshot, is not installed with it, or is changed by a duplicate";
         REPEATED_SWAP: "the snapshot contains the sequence numbers, but not the cached replies";
         SWAPS_THE_EXPECTED:
             "the comparison happens in the handler, or the client implements the swap as a get and a put; or a key with an empty value is treated differently from a missing key";

@@ -72,6 +72,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         SHARDS_IN_SNAPSHOT: "an installed snapshot is merged into the state instead of replacing it";
         SHARDS_IN_SNAPSHOT: "the snapshot omits each shard's status";
         SHARDS_IN_SNAPSHOT: "the snapshot omits the configuration numbers of deleted shards";
+        STATE_SURVIVES: "part of a shard's state is missing from its data or from the snapshot, or an older copy is kept";
         CONTENT_DROPPED: "Delete marks the shard as absent, but keeps its data";
     }
     "4d" {
@@ -127,6 +128,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
             "the shard data omits the prepared attempts or some of their locks, or is empty if the shard has no values";
         TRANSACTIONS_MOVE: "the shard data omits the decisions";
         TRANSACTIONS_MOVE: "the shard data omits the resolved attempt numbers";
+        STATE_SURVIVES: "the shard data or the snapshot omits some locks, decisions or resolved attempt numbers";
         TRANSACTIONS_IN_SNAPSHOT: "some of the transaction state is outside the state machine, or is not encoded";
         FIRST_PROPOSAL_WINS: "a frozen shard recorded a decision, or a migration or restart lost one";
         RESOLVED_BEFORE_NEXT, ATTEMPT_IS_RESOLVED: "the coordinator treats `NotHere` as an acknowledgement";

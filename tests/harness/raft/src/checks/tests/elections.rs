@@ -18,7 +18,10 @@ fn two_leaders_in_one_term() {
 
 #[test]
 fn a_leader_without_a_majority_in_its_term() {
-    run().receive_vote(0, 1, 1).send(0, &heartbeat(0, 2)).violates(rule::MAJORITY_OF_VOTES, "with votes from no other server");
+    run()
+        .receive_vote(0, 1, 1)
+        .send(0, &heartbeat(0, 2))
+        .violates(rule::MAJORITY_OF_VOTES, "with votes from no other server");
 }
 
 #[test]

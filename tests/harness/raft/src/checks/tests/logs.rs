@@ -133,3 +133,9 @@ fn a_read_index_that_misses_a_write() {
     let read = |index| RaftEvent::ReadIndex { of: server(0), received: 1, index };
     committed_a().event(read(1)).event(read(0)).violates(rule::READ_COVERS_WRITES, "returned 0");
 }
+
+#[test]
+fn an_entry_of_a_later_term_than_its_request() {
+    let run = Run::new(Scope::Logs).elect(0, 1, &[]).send(0, &append(0, 1, (0, 0), &[(3, "a")]));
+    run.violates(rule::NO_ENTRY_OF_LATER_TERM, "with entry 1 of term 3");
+}

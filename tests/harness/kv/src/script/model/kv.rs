@@ -1,0 +1,224 @@
+//! Lab 3's requests, contract and clients, for the model-based test.
+
+use std::fmt::{self, Debug, Formatter};
+
+use harness_core::node_of;
+use labkv::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
+use labrpc::{Peer, Stream};
+
+use super::{FIRST_GROUP, Group, Model, Store, Workload, draw_write};
+use crate::{get_of, put_of, swap_of};
+
+const KEYS: [&str; 3] = ["x", "y", "z"];
+const CLIENTS: usize = 6;
+
+/// Client IDs.
+const FIRST_CLIENT: u64 = 0xc1;
+const AUDITOR: u64 = 0xce;
+const FILLER: u64 = 0xcf;
+
+/// A request of lab 3.
+#[derive(Clone, PartialEq)]
+pub enum Request {
+    Get(GetArgs),
+    Write(PutAppendArgs),
+    Swap(SwapArgs),
+}
+
+/// A reply of lab 3.
+#[derive(Clone, PartialEq)]
+pub enum Reply {
+    Value(String),
+    Done,
+}
+
+impl Model for Store {
+    type Request = Request;
+    type Reply = Reply;
+
+    fn call(request: &Request) -> Option<Result<Reply, WrongLeader>> {
+        let server = Peer::simulated(node_of(0));
+        Some(match request {
+            Request::Get(args) => server.call(args)?.map(Reply::Value),
+            Request::Write(args) => server.call(args)?.map(|()| Reply::Done),
+            Request::Swap(args) => server.call(args)?.map(Reply::Value),
+        })
+    }
+
+    fn is_stale(&self, _: Group, request: &Request) -> bool {
+        match request {
+            Request::Get(args) => self.has_moved_on(args.client, args.number),
+            Request::Write(args) => self.has_moved_on(args.client, args.number),
+            Request::Swap(args) => self.has_moved_on(args.client, args.number),
+        }
+    }
+
+    fn outcomes(&self, _: Group, request: &Request) -> Vec<(Reply, Store)> {
+        let mut after = self.clone();
+        match request {
+            Request::Get(args) => {
+                let values = after.get(args.client, args.number, &args.key);
+                values.into_iter().map(|value| (Reply::Value(value), after.clone())).collect()
+            }
+            Request::Write(args) => {
+                after.write(args.client, args.number, &args.key, &args.write);
+                vec![(Reply::Done, after)]
+            }
+            Request::Swap(args) => vec![(Reply::Value(after.swap(args)), after)],
+        }
+    }
+
+    fn kind_of(request: &Request) -> &'static str {
+        match request {
+            Request::Get(_) => "get",
+            Request::Write(PutAppendArgs { write: Write::Put(_), .. }) => "put",
+            Request::Write(_) => "append",
+            Request::Swap(_) => "swap",
+        }
+    }
+
+    fn kinds_of_state(&self, _: Group) -> Vec<&'static str> {
+        KEYS.iter().flat_map(|key| self.kinds_at(key)).collect()
+    }
+}
+
+/// Clients that each run one operation at a time, with consecutive sequence numbers.
+#[derive(Default)]
+pub struct KvWorkload {
+    has_swaps: bool,
+    clients: [Client; CLIENTS],
+    audits: u64,
+    fillers: u64,
+}
+
+#[derive(Default)]
+struct Client {
+    number: u64,
+    last: Option<Request>,
+    is_waiting: bool,
+}
+
+/// A step of [`KvWorkload`].
+pub enum Step {
+    /// A client begins an operation. If it is still waiting for its last one, it retries that instead.
+    Begin {
+        client: usize,
+        key: &'static str,
+        operation: Operation,
+    },
+    /// A client retries, as if the reply had been lost.
+    Retry(usize),
+    Audit(&'static str),
+}
+
+/// What a client does with a key.
+pub enum Operation {
+    Get,
+    Write(Write),
+    /// Expects the current value if `is_informed`, and otherwise an empty one.
+    Swap {
+        is_informed: bool,
+        new: String,
+    },
+}
+
+impl KvWorkload {
+    /// Clients that also swap, as in 3D.
+    pub fn with_swaps() -> KvWorkload {
+        KvWorkload { has_swaps: true, ..KvWorkload::default() }
+    }
+
+    fn begin(&mut self, index: usize, key: &str, operation: &Operation, store: &Store) {
+        let id = FIRST_CLIENT + index as u64;
+        let number = self.clients[index].number + 1;
+        let request = match operation {
+            Operation::Get => Request::Get(get_of(id, number, key)),
+            Operation::Write(write) => Request::Write(PutAppendArgs {
+                key: key.into(),
+                write: write.clone(),
+                client: ClientId(id),
+                number,
+            }),
+            Operation::Swap { is_informed, new } => {
+                let expected = if *is_informed { store.value(key) } else { String::new() };
+                Request::Swap(swap_of(id, number, key, &expected, new))
+            }
+        };
+        self.clients[index] = Client { number, last: Some(request), is_waiting: true };
+    }
+}
+
+impl Workload<Store> for KvWorkload {
+    type Step = Step;
+
+    fn draw(&self, random: &mut Stream, token: &str) -> Step {
+        let client = random.below(CLIENTS as u64) as usize;
+        let key = KEYS[random.below(KEYS.len() as u64) as usize];
+        let operation = match random.below(if self.has_swaps { 15 } else { 10 }) {
+            0..2 => return Step::Retry(client),
+            2..5 => Operation::Get,
+            5..10 => Operation::Write(draw_write(random, token)),
+            _ => {
+                let new = if random.chance(0.25) { "" } else { token };
+                Operation::Swap { is_informed: random.chance(0.5), new: new.into() }
+            }
+        };
+        Step::Begin { client, key, operation }
+    }
+
+    fn audit(&self) -> Vec<Step> {
+        let mut steps = Vec::from(KEYS.map(Step::Audit));
+        steps.extend((0..CLIENTS).map(Step::Retry));
+        steps.extend(KEYS.map(Step::Audit));
+        steps
+    }
+
+    fn request(&mut self, step: &Step, _: Group, store: &Store) -> Option<(Group, Request)> {
+        let request = match step {
+            Step::Begin { client, key, operation } => {
+                if !self.clients[*client].is_waiting {
+                    self.begin(*client, key, operation, store);
+                }
+                self.clients[*client].last.clone()?
+            }
+            Step::Retry(client) => self.clients[*client].last.clone()?,
+            Step::Audit(key) => {
+                self.audits += 1;
+                Request::Get(get_of(AUDITOR, self.audits, key))
+            }
+        };
+        Some((FIRST_GROUP, request))
+    }
+
+    fn receive(&mut self, request: &Request, _: &Reply) {
+        for client in &mut self.clients {
+            if client.last.as_ref() == Some(request) {
+                client.is_waiting = false;
+            }
+        }
+    }
+
+    fn filler(&mut self, _: Group, value: &str) -> Option<Request> {
+        self.fillers += 1;
+        Some(Request::Write(put_of(FILLER, self.fillers, "busy", value)))
+    }
+}
+
+impl Debug for Request {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            Request::Get(args) => args.fmt(f),
+            Request::Write(args) => args.fmt(f),
+            Request::Swap(args) => args.fmt(f),
+        }
+    }
+}
+
+impl Debug for Reply {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            Reply::Value(value) => value.fmt(f),
+            Reply::Done => f.write_str("Ok"),
+        }
+    }
+}

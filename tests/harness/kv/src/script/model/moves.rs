@@ -1,0 +1,154 @@
+//! Moves a service's state. Only the student's code can encode it, so S0 acts as every server in turn, each with its own disk.
+
+use harness_core::node_of;
+use harness_raft::{append, entry_id, snapshot};
+use labraft::{AppendEntriesArgs, Bytes, EntryId, InstallSnapshotArgs, PersistentState, Persister, Term};
+use labrpc::Disk;
+
+use super::plan::Move;
+use super::run::{APPLIED_WITHIN, Run};
+use super::{Group, Model, Workload};
+
+/// These writes add up to more than eight times the snapshot limit.
+const FILLERS_MAX: usize = 30;
+const FILLER_BYTES: usize = 350;
+
+/// A copy of a server's disk. The peers accept every entry, so each copy of a group's log is a prefix of the later ones.
+#[derive(Clone, Default)]
+pub(super) struct DiskImage {
+    state: PersistentState,
+    snapshot: Bytes,
+}
+
+impl DiskImage {
+    fn last_entry(&self) -> EntryId {
+        match self.state.log.last() {
+            Some(last) => entry_id(self.state.last_included.index + self.state.log.len(), last.term),
+            None => self.state.last_included,
+        }
+    }
+}
+
+impl<M: Model, W: Workload<M>> Run<'_, M, W> {
+    pub(super) fn move_state(&mut self, how: Move) {
+        if matches!(how, Move::Restart) || !self.make_snapshot() {
+            return self.restart();
+        }
+        match how {
+            Move::Restart | Move::RestartFromSnapshot => self.restart(),
+            Move::InstallOnEmpty => self.install_on_empty(),
+            Move::InstallOnOlder(step) => self.install_on_older(step),
+        }
+    }
+
+    /// Makes S0 the leader of `group`.
+    pub(super) fn switch_to(&mut self, group: Group) {
+        if group == self.group {
+            return;
+        }
+        let image = self.parked.remove(&group);
+        let disk = if image.is_some() { "that group's" } else { "an empty" };
+        self.describe(format_args!("S0 restarts as group {group}, with {disk} disk"));
+        let (term, left) = self.crash();
+        self.parked.insert(self.group, left);
+        self.group = group;
+        self.follow(term, &image.unwrap_or_default());
+        self.script.raft.elect_after(term);
+    }
+
+    pub(super) fn disk_image(&self) -> DiskImage {
+        DiskImage { state: self.script.raft.disk(), snapshot: self.script.raft.disk_snapshot() }
+    }
+
+    /// Writes until a snapshot covers all earlier requests. Returns false if the group need not take one.
+    fn make_snapshot(&mut self) -> bool {
+        if self.script.limit.get().is_none() {
+            return false;
+        }
+        let end = self.disk_image().last_entry().index;
+        for count in 0..FILLERS_MAX {
+            let Some(filler) = self.workload.filler(self.group, &"x".repeat(FILLER_BYTES)) else {
+                return false;
+            };
+            if count == 0 {
+                self.describe("puts to another key fill the log");
+            }
+            self.ask(&filler);
+            let image = self.disk_image();
+            if image.state.last_included.index > end && !image.snapshot.is_empty() {
+                return true;
+            }
+        }
+        self.script.fail_without_snapshot(FILLERS_MAX, end, &self.script.raft.disk())
+    }
+
+    fn restart(&mut self) {
+        let (_, image) = self.crash();
+        let source = if image.state.last_included.index == 0 { "log" } else { "snapshot" };
+        self.describe(format_args!("S0 restarts from its {source}"));
+        self.probe(&format!("a restart from the {source}"));
+        self.script.raft.restart();
+        self.script.raft.elect_after(image.state.current_term);
+    }
+
+    fn install_on_empty(&mut self) {
+        self.describe("an empty server replaces S0, and receives S0's snapshot");
+        self.probe("InstallSnapshot on an empty server");
+        self.install_on(&DiskImage::default());
+    }
+
+    fn install_on_older(&mut self, before: usize) {
+        let mut earlier = self.images.range((self.group, 0)..(self.group, before));
+        let Some((&(_, step), image)) = earlier.next_back() else { return self.install_on_empty() };
+        if image.last_entry().index == 0 {
+            return self.install_on_empty();
+        }
+        let since = if step == 0 { "the setup".into() } else { format!("step {step}") };
+        self.describe(format_args!(
+            "a server that has missed everything after {since} replaces S0, and receives S0's snapshot"
+        ));
+        self.probe("InstallSnapshot on older state");
+        self.install_on(&image.clone());
+    }
+
+    /// Replaces S0 with a follower that has this disk. It receives S0's snapshot and later entries, and is elected.
+    fn install_on(&mut self, follower: &DiskImage) {
+        let (term, leader) = self.crash();
+        self.follow(term, follower);
+        let covered = leader.state.last_included;
+        let after_snapshot = append(term, 1, covered, &[], leader.last_entry().index);
+        let raft = &mut self.script.raft;
+        raft.install_snapshot(
+            1,
+            InstallSnapshotArgs { snapshot: leader.snapshot, ..snapshot(term, 1, covered) },
+        );
+        raft.wait_for_cut(covered.index);
+        raft.replicate(1, AppendEntriesArgs { entries: leader.state.log, ..after_snapshot });
+        raft.elect_after(term);
+    }
+
+    /// Crashes S0. Returns a term for its successor's leader, and its disk.
+    fn crash(&self) -> (Term, DiskImage) {
+        // A leader may commit an entry before its own copy is saved, and these peers would elect it without that entry.
+        self.script.raft.sleep(APPLIED_WITHIN);
+        let (term, _) = self.script.raft.get_state();
+        self.script.raft.crash();
+        (term + 10, self.disk_image())
+    }
+
+    /// Starts S0 with this disk, as a follower that applies its whole log.
+    fn follow(&self, term: Term, image: &DiskImage) {
+        let raft = &self.script.raft;
+        Persister::new(Disk::simulated(node_of(0))).save_with_snapshot(&image.state, image.snapshot.clone());
+        raft.restart();
+        let last = image.last_entry();
+        raft.replicate(1, append(term, 1, last, &[], last.index));
+        raft.sleep(APPLIED_WITHIN);
+    }
+
+    fn probe(&self, how: &str) {
+        for kind in self.oracle.state().kinds_of_state(self.group) {
+            self.script.context.probe(format_args!("{kind} across {how}"));
+        }
+    }
+}
