@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::analysis::focus::exchange;
 use crate::commands::Proposals;
-use crate::event::{EventKind, Index, Payload};
+use crate::event::{EventKind, Index, Payload, Term};
 use crate::outline::Outline;
 use crate::requests::{Request, RequestId};
 use crate::trace::Trace;
@@ -30,6 +30,8 @@ pub(super) struct Delivery<'a> {
     pub(super) node: usize,
     /// The last log index that the state includes afterwards.
     pub(super) index: Index,
+    /// The term of that entry, if it is known. One node may act as several groups in turn, so the index is ambiguous.
+    term: Option<Term>,
     pub(super) input: Input,
     /// The event of the previous delivery since the server started.
     previous: Option<usize>,
@@ -65,6 +67,7 @@ impl<'a> Replicas<'a> {
 
     fn find_deliveries(&mut self) {
         let (trace, mut on_disk, mut last) = (self.trace, BTreeMap::new(), BTreeMap::new());
+        let mut terms = BTreeMap::new();
         for (event, recorded) in
             trace.events.iter().enumerate().filter(|(_, event)| trace.is_server(event.node))
         {
@@ -74,18 +77,26 @@ impl<'a> Replicas<'a> {
                     let arrival = self.proposals.by_command.get(command);
                     (*index, Input::Entry(arrival.and_then(|&arrival| trace.request_id(arrival))))
                 }
-                EventKind::AppliedSnapshot(last) => (last.index, Input::Snapshot),
+                EventKind::AppliedSnapshot(last) => {
+                    terms.insert((node, last.index), last.term);
+                    (last.index, Input::Snapshot)
+                }
                 EventKind::Started(_) => (on_disk.get(&node).copied().unwrap_or(0), Input::Start),
                 EventKind::Saved(saved) => {
                     on_disk.insert(node, saved.covered.index);
+                    terms.insert((node, saved.covered.index), saved.covered.term);
+                    for (index, (term, _)) in (saved.covered.index + saved.kept + 1..).zip(&saved.log) {
+                        terms.insert((node, index), *term);
+                    }
                     continue;
                 }
                 _ => continue,
             };
+            let term = terms.get(&(node, index)).copied();
             let previous = last.insert(node, event).filter(|_| input != Input::Start);
             self.deliveries.insert(
                 event,
-                Delivery { event, node, index, input, previous, updates: Vec::new(), is_exact: true },
+                Delivery { event, node, index, term, input, previous, updates: Vec::new(), is_exact: true },
             );
         }
     }
@@ -236,6 +247,7 @@ impl<'a> Replicas<'a> {
                 .deliveries
                 .get(&event)
                 .filter(|one| one.index == index && matches!(one.input, Input::Entry(_)))
+                .filter(|one| one.term.is_none() || one.term == restore.term)
             {
                 Some(entry) if entry.node == node || Some(entry.node) == sender => return Some(entry),
                 _ => {}
