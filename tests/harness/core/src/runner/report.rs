@@ -195,12 +195,15 @@ fn faults(faults: &[(usize, String)], is_scripted: bool) -> Option<Section> {
         true => (SectionKind::Steps, "taken by the test", STEPS_MAX),
         false => (SectionKind::Faults, "injected by the storm", FEW_FAULTS),
     };
+    // A step that had nothing to do has no description.
+    let faults: Vec<_> = faults.iter().filter(|(_, fault)| !fault.is_empty()).collect();
     let omitted = faults.len().saturating_sub(limit);
     let title =
         if omitted > 0 { format!("{title}; the last {limit} of {}", faults.len()) } else { title.into() };
-    let described = faults[omitted..].iter().filter(|(_, fault)| !fault.is_empty());
-    let rows =
-        Vec::from_iter(described.map(|(number, text)| Row::Step { number: *number, text: text.clone() }));
+    let rows: Vec<Row> = faults[omitted..]
+        .iter()
+        .map(|(number, text)| Row::Step { number: *number, text: text.clone() })
+        .collect();
     (!rows.is_empty()).then(|| Section::new(kind, title, rows))
 }
 

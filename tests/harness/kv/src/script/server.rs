@@ -87,12 +87,13 @@ impl ServiceScript {
     where
         R: Request<Reply = Result<T, WrongLeader>> + Clone + Debug,
     {
-        self.retry(|| self.send(args)).1
+        self.retry(RETRY_INTERVAL, || self.send(args)).1
     }
 
     /// Like [`ServiceScript::ask`], for any way to send a request. Also returns the attempt that succeeded.
     pub(super) fn retry<T: Clone>(
         &self,
+        interval: Duration,
         send: impl Fn() -> Sent<Result<T, WrongLeader>>,
     ) -> (Sent<Result<T, WrongLeader>>, T) {
         let deadline = self.raft.deadline(OPERATION_WITHIN);
@@ -117,7 +118,7 @@ impl ServiceScript {
                     ),
                 );
             }
-            self.raft.sleep(RETRY_INTERVAL);
+            self.raft.sleep(interval);
         }
     }
 

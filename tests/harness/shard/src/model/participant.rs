@@ -85,11 +85,15 @@ impl Transactions {
 impl Groups {
     pub(super) fn prepare(mut self, args: &PrepareArgs) -> Vec<(Reply, Groups)> {
         let id = args.id;
+        let mut votes: Vec<Vote> = self.evaluate(&args.operations).into_iter().collect();
+        votes.extend(self.transactions.possible_holders(args.shard).into_iter().map(Vote::Locked));
         if self.transactions.resolved.get(&(args.shard, id.client)).is_some_and(|&last| last >= id.number) {
-            return vec![(Reply::Vote(Vote::Stale), self)];
+            // A server may look for a conflict or a mismatch first, because those lock nothing either.
+            votes.retain(|vote| !matches!(vote, Vote::Yes(_)));
+            votes.insert(0, Vote::Stale);
+            return votes.into_iter().map(|vote| (Reply::Vote(vote), self.clone())).collect();
         }
         self.transactions.latest.insert(id.client, id.number);
-        let mut votes = Vec::new();
         if let Some(earlier) = self.transactions.unresolved.get(&(args.shard, id)) {
             if matches!(earlier.vote, Vote::Yes(_)) {
                 let votes = [earlier.vote.clone(), Vote::Locked(id)];
@@ -97,8 +101,6 @@ impl Groups {
             }
             votes.push(earlier.vote.clone());
         }
-        votes.extend(self.evaluate(&args.operations));
-        votes.extend(self.transactions.possible_holders(args.shard).into_iter().map(Vote::Locked));
         let mut outcomes = Vec::new();
         for vote in votes {
             let locked = if matches!(vote, Vote::Yes(_)) { args.operations.clone() } else { Vec::new() };

@@ -95,6 +95,10 @@ fn draw_key(random: &mut Stream) -> &'static str {
     KEYS[random.below(choices as u64) as usize]
 }
 
+fn draw_shard(random: &mut Stream) -> ShardId {
+    MOVING[usize::from(random.chance(0.25))]
+}
+
 fn draw_operation(random: &mut Stream, token: &str) -> Step {
     let client = random.below(CLIENTS as u64) as usize;
     let action = match random.below(10) {
@@ -140,13 +144,32 @@ impl Workload<Groups> for ShardWorkload {
 
     fn draw(&self, random: &mut Stream, token: &str) -> Step {
         let step = match random.below(40) {
-            0..2 => return Step::Migrate(MOVING[usize::from(random.chance(0.3))]),
-            2..7 => return Step::ContinueMigration,
-            7..9 => return Step::TakeOver,
-            9..29 if self.has_transactions => draw_transaction(random, token),
+            0..2 => return Step::Migrate(draw_shard(random)),
+            2..8 => return Step::ContinueMigration,
+            8..30 if self.has_transactions => draw_transaction(random, token),
             _ => draw_operation(random, token),
         };
         if random.chance(0.15) { Step::Misrouted(Box::new(step)) } else { step }
+    }
+
+    fn draw_migration(&self, random: &mut Stream) -> Vec<Step> {
+        let shard = draw_shard(random);
+        let mut steps =
+            vec![Step::Migrate(shard), Step::TakeOver, Step::ContinueMigration, Step::ContinueMigration];
+        // Delayed duplicates reach only the old group, so they meet the state only if it returns.
+        if random.chance(0.6) {
+            steps.extend([Step::Migrate(shard), Step::ContinueMigration, Step::ContinueMigration]);
+            steps.push(Step::Audit(if shard == MOVING[0] { "x1" } else { "x2" }, Action::Get));
+        }
+        steps
+    }
+
+    fn retries(&self) -> Vec<Step> {
+        let mut steps: Vec<Step> = (0..CLIENTS).map(Step::Retry).collect();
+        if self.has_transactions {
+            steps.extend((0..COORDINATORS).map(Step::Recover));
+        }
+        steps
     }
 
     fn audit(&self) -> Vec<Step> {
@@ -164,10 +187,9 @@ impl Workload<Groups> for ShardWorkload {
                 for _ in 0..REQUESTS_MAX {
                     steps.push(Step::ContinueTransaction(coordinator));
                 }
-                steps.push(Step::Recover(coordinator));
             }
         }
-        steps.extend((0..CLIENTS).map(Step::Retry));
+        steps.extend(self.retries());
         steps.extend(KEYS.map(read));
         steps
     }

@@ -166,9 +166,13 @@ impl Workload<Store> for KvWorkload {
         Step::Begin { client, key, operation }
     }
 
+    fn retries(&self) -> Vec<Step> {
+        (0..CLIENTS).map(Step::Retry).collect()
+    }
+
     fn audit(&self) -> Vec<Step> {
         let mut steps = Vec::from(KEYS.map(Step::Audit));
-        steps.extend((0..CLIENTS).map(Step::Retry));
+        steps.extend(self.retries());
         steps.extend(KEYS.map(Step::Audit));
         steps
     }

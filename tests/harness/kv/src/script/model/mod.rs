@@ -76,6 +76,14 @@ pub trait Workload<M: Model> {
     /// Draws a step. If it writes, `token` makes its value unique.
     fn draw(&self, random: &mut Stream, token: &str) -> Self::Step;
 
+    /// Draws the steps of a migration, if the service has any. After the first, the state is in transit.
+    fn draw_migration(&self, _random: &mut Stream) -> Vec<Self::Step> {
+        Vec::new()
+    }
+
+    /// Steps that ask for each client's last result again.
+    fn retries(&self) -> Vec<Self::Step>;
+
     /// Steps that ask for everything that the service should remember, and that complete all unfinished work.
     fn audit(&self) -> Vec<Self::Step>;
 

@@ -97,8 +97,8 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
         self.install_on(&DiskImage::default());
     }
 
-    fn install_on_older(&mut self, before: usize) {
-        let mut earlier = self.images.range((self.group, 0)..(self.group, before));
+    fn install_on_older(&mut self, last: usize) {
+        let mut earlier = self.images.range((self.group, 0)..=(self.group, last));
         let Some((&(_, step), image)) = earlier.next_back() else { return self.install_on_empty() };
         if image.last_entry().index == 0 {
             return self.install_on_empty();

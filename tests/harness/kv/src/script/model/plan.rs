@@ -8,6 +8,9 @@ use super::{Group, Model, Workload};
 /// The number of random steps for each group.
 const STEPS: usize = 60;
 
+/// How many of the latest requests may arrive again after a move.
+const RECENT: usize = 25;
+
 /// The number of kinds of [`Move`].
 const MOVES: u64 = 4;
 
@@ -28,7 +31,7 @@ pub(super) enum Move {
     Restart,
     RestartFromSnapshot,
     InstallOnEmpty,
-    /// The receiver has the state from before this step.
+    /// The receiver has the state that the group had after this step.
     InstallOnOlder(usize),
 }
 
@@ -53,43 +56,104 @@ pub(super) fn draw<M: Model, W: Workload<M>>(
     random: &mut Stream,
     seed: u64,
 ) -> Vec<Step<W::Step>> {
-    let count = STEPS * W::GROUPS.len();
-    let mut steps = Vec::new();
-    for number in 1..=count {
-        let token = format!("v{number}");
-        steps.push(match random.below(20) {
-            0..2 => Step::Move(draw_move(random.below(MOVES), number, random)),
-            2..4 => Step::Duplicate(earlier(number, random)),
-            4 => Step::SendLate(workload.draw(random, &token)),
-            _ => Step::Send(workload.draw(random, &token)),
-        });
+    let mut plan = Plan { steps: Vec::new(), requests: Vec::new(), in_transit: Vec::new(), random };
+    // Even a shard without any state must arrive.
+    if seed.is_multiple_of(3) {
+        plan.migrate(workload);
     }
-    // Later requests can repair what an earlier move has lost, so one move comes just before the audit.
-    steps.push(Step::Move(draw_move(seed % MOVES, count, random)));
-    // A retry can likewise repair a session, so some runs begin with the stale duplicates.
-    if random.chance(0.5) {
-        steps.extend(workload.audit().into_iter().map(Step::Send));
+    for _ in 0..STEPS * W::GROUPS.len() {
+        match plan.random.below(20) {
+            0..2 => {
+                let kind = plan.random.below(MOVES);
+                plan.move_state(kind);
+                plan.look_back(workload);
+            }
+            2 => plan.migrate(workload),
+            3..5 => plan.duplicate(),
+            5 => plan.request(workload, Step::SendLate),
+            _ => plan.request(workload, Step::Send),
+        }
     }
-    let mut numbers: Vec<usize> = (1..=count).collect();
-    random.shuffle(&mut numbers);
-    for &group in W::GROUPS {
-        steps.push(Step::Visit(group));
-        steps.extend(numbers.iter().copied().map(Step::Duplicate));
-    }
-    steps.extend(workload.audit().into_iter().map(Step::Send));
-    steps
+    plan.move_state(seed % MOVES);
+    plan.audit(workload);
+    plan.steps
 }
 
-fn draw_move(kind: u64, number: usize, random: &mut Stream) -> Move {
-    match kind {
-        0 => Move::Restart,
-        1 => Move::InstallOnOlder(earlier(number, random)),
-        2 => Move::RestartFromSnapshot,
-        _ => Move::InstallOnEmpty,
-    }
+struct Plan<'a, S> {
+    steps: Vec<Step<S>>,
+    /// The numbers of the steps with a new request.
+    requests: Vec<usize>,
+    /// The numbers of the steps that begin a migration.
+    in_transit: Vec<usize>,
+    random: &'a mut Stream,
 }
 
-/// A step up to `number`.
-fn earlier(number: usize, random: &mut Stream) -> usize {
-    1 + random.below(number as u64) as usize
+impl<S> Plan<'_, S> {
+    fn request<M: Model>(&mut self, workload: &impl Workload<M, Step = S>, how: fn(S) -> Step<S>) {
+        let number = self.steps.len() + 1;
+        self.steps.push(how(workload.draw(self.random, &format!("v{number}"))));
+        self.requests.push(number);
+    }
+
+    fn duplicate(&mut self) {
+        if let Some(&number) = self.random.pick(&self.requests) {
+            self.steps.push(Step::Duplicate(number));
+        }
+    }
+
+    fn move_state(&mut self, kind: u64) {
+        self.steps.push(Step::Move(match kind {
+            0 => Move::Restart,
+            1 => Move::InstallOnOlder(self.random.below(self.steps.len() as u64 + 1) as usize),
+            2 => Move::RestartFromSnapshot,
+            _ => Move::InstallOnEmpty,
+        }));
+    }
+
+    /// Adds a migration, with a move while the state is in transit.
+    fn migrate<M: Model>(&mut self, workload: &impl Workload<M, Step = S>) {
+        let mut rest = workload.draw_migration(self.random).into_iter();
+        let Some(first) = rest.next() else { return };
+        self.steps.push(Step::Send(first));
+        let number = self.steps.len();
+        self.requests.push(number);
+        let kind = self.random.below(2 * MOVES);
+        match self.random.pick(&self.in_transit) {
+            // The follower fell behind during an earlier migration.
+            Some(&earlier) if kind >= MOVES => self.steps.push(Step::Move(Move::InstallOnOlder(earlier))),
+            _ => self.move_state(kind % MOVES),
+        }
+        self.in_transit.push(number);
+        for step in rest {
+            self.steps.push(Step::Send(step));
+            self.requests.push(self.steps.len());
+        }
+        self.look_back(workload);
+    }
+
+    /// Often repeats earlier requests right after a move, because new ones would repair what it has lost.
+    fn look_back<M: Model>(&mut self, workload: &impl Workload<M, Step = S>) {
+        match self.random.below(3) {
+            0 => self.steps.extend(workload.retries().into_iter().map(Step::Send)),
+            1 => {
+                let recent = &self.requests[self.requests.len().saturating_sub(RECENT)..];
+                self.steps.extend(recent.iter().copied().map(Step::Duplicate));
+            }
+            _ => {}
+        }
+    }
+
+    /// Repeats every request, and asks for all state.
+    fn audit<M: Model, W: Workload<M, Step = S>>(&mut self, workload: &W) {
+        // A retry can repair a session too, so some runs begin with the stale duplicates.
+        if self.random.chance(0.5) {
+            self.steps.extend(workload.audit().into_iter().map(Step::Send));
+        }
+        self.random.shuffle(&mut self.requests);
+        for &group in W::GROUPS {
+            self.steps.push(Step::Visit(group));
+            self.steps.extend(self.requests.iter().copied().map(Step::Duplicate));
+        }
+        self.steps.extend(workload.audit().into_iter().map(Step::Send));
+    }
 }

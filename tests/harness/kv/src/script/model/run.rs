@@ -20,9 +20,11 @@ pub(super) const APPLIED_WITHIN: Duration = Duration::from_millis(50);
 /// Longer than a handler's usual timeout. Other tests report a handler that never gives up.
 const GIVES_UP_WITHIN: Duration = Duration::from_secs(3);
 
-/// How often a reply may be outdated before it counts as wrong, and the pause after each.
+/// How often a reply may be outdated before it counts as wrong.
 const OUTDATED_MAX: usize = 2;
-const CATCH_UP: Duration = Duration::from_millis(500);
+
+/// Long enough for a server to catch up. It also keeps a run cheap to shrink if S0 rejects a request for ever.
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Each request with an unknown outcome multiplies the oracle's states.
 const UNANSWERED_MAX: usize = 2;
@@ -139,7 +141,7 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
     pub(super) fn ask(&mut self, request: &M::Request) -> M::Reply {
         let mut outdated = 0;
         loop {
-            let (sent, reply) = self.script.retry(|| self.send(request));
+            let (sent, reply) = self.script.retry(RETRY_INTERVAL, || self.send(request));
             let Err(allowed) = self.oracle.judge(self.group, request, &reply) else {
                 self.workload.receive(request, &reply);
                 return reply;
@@ -156,9 +158,9 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
             outdated += 1;
             // A new leader catches up only once it commits an entry of its own term.
             if let Some(filler) = self.workload.filler(self.group, "") {
-                self.script.retry(|| self.send(&filler));
+                self.script.retry(RETRY_INTERVAL, || self.send(&filler));
             }
-            self.script.raft.sleep(CATCH_UP);
+            self.script.raft.sleep(RETRY_INTERVAL);
         }
     }
 
