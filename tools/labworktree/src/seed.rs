@@ -79,29 +79,55 @@ pub fn seed_all(from: &Path, to: &Path) -> io::Result<()> {
 
 /// Creates the build folder `to`, completely or not at all. It gets the packages for which `select` returns a value.
 fn copy_build(from: &Path, to: &Path, select: impl Fn(&str) -> Option<Changed>) -> io::Result<()> {
+    // Cargo runs in another folder.
+    let to = &std::path::absolute(to)?;
+    if to.exists() && fs::read_dir(to)?.next().is_some() {
+        return Err(io::Error::new(
+            io::ErrorKind::DirectoryNotEmpty,
+            "the destination has files; name a new folder",
+        ));
+    }
     let built = fs::canonicalize(from.join("debug"))?;
     // Cargo holds this lock while it builds. On NFS, it has none.
     let _lock = File::open(built.join(".cargo-lock")).inspect(|lock| _ = lock.lock());
-    let draft = to.with_extension("partial");
-    create_with_cargo(&draft)
+    let scratch = new_folder_beside(to)?;
+    let draft = scratch.join("target");
+    let copied = create_with_cargo(&scratch, &draft)
         .and_then(|()| copy_packages(&built, &draft.join("debug"), select))
-        .and_then(|()| fs::rename(&draft, to))
-        .inspect_err(|_| _ = fs::remove_dir_all(&draft))
+        .and_then(|()| fs::rename(&draft, to));
+    copied.and(fs::remove_dir_all(scratch))
 }
 
-/// Lets Cargo create a build folder, by checking an empty package. Only then does it exclude the folder from backups, search
+/// Creates a folder that did not exist, on the same file system as `path`.
+fn new_folder_beside(path: &Path) -> io::Result<PathBuf> {
+    let parent = path.parent().unwrap_or(path);
+    fs::create_dir_all(parent)?;
+    let mut number = 1;
+    loop {
+        let folder = parent.join(format!(".seeding-{number}"));
+        match fs::create_dir(&folder) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => number += 1,
+            created => return created.map(|()| folder),
+        }
+    }
+}
+
+/// Lets Cargo create a build folder, by checking an empty `package`. Only then does it exclude the folder from backups, search
 /// indexes and cloud storage.
-fn create_with_cargo(folder: &Path) -> io::Result<()> {
+fn create_with_cargo(package: &Path, folder: &Path) -> io::Result<()> {
     const MANIFEST: &str = "package = { name = 'empty', edition = '2024' }\nlib.path = 'lib.rs'\n[workspace]";
-    let package = folder.with_extension("empty");
-    // An interrupted attempt may have left it behind.
-    let _ = fs::remove_dir_all(folder);
-    fs::create_dir_all(&package)?;
-    let checked = fs::write(package.join("Cargo.toml"), MANIFEST)
-        .and_then(|()| fs::write(package.join("lib.rs"), ""))
-        .and_then(|()| Kit::at(package.clone(), folder.into()).cargo().args(["check", "--offline"]).output());
-    fs::remove_dir_all(package)?;
-    checked.and_then(|_| fs::remove_dir_all(folder.join("debug")))
+    // An interrupted run leaves the package behind.
+    fs::write(package.join(".gitignore"), "*\n")?;
+    fs::write(package.join("Cargo.toml"), MANIFEST)?;
+    fs::write(package.join("lib.rs"), "")?;
+    let output = Kit::at(package.into(), folder.into()).cargo().args(["check", "--offline"]).output()?;
+    if !output.status.success() {
+        return Err(io::Error::other(format!(
+            "Cargo failed: {}",
+            String::from_utf8_lossy(&output.stderr).trim()
+        )));
+    }
+    fs::remove_dir_all(folder.join("debug"))
 }
 
 type Packages = BTreeMap<String, Changed>;
