@@ -47,4 +47,9 @@ pub use self::error::Error;
 pub mod internal {
     pub use crate::kit::tasks::{due_task, owning_task, task_order};
     pub use crate::terminal::question::{ask_to_continue, can_ask};
+
+    /// False if the test's process died, or never ran.
+    pub fn has_verdict(grade: &crate::run::grade::Grade) -> bool {
+        !grade.run.has_died && !grade.run.is_skipped
+    }
 }

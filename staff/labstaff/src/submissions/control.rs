@@ -1,4 +1,4 @@
-//! The control: the reference runs on the seeds that submissions have failed. If it fails too, the test is suspect.
+//! The control: the reference runs each test that a submission has failed. If it fails too, the test is suspect.
 //!
 //! Each shard stores its runs in a file of its own. They never change a grade or an exit code.
 
@@ -9,6 +9,7 @@ use std::path::Path;
 use clap::ValueEnum;
 use lab::Error;
 use lab::build::Binaries;
+use lab::internal::has_verdict;
 use lab::kit::{Code, Kit};
 use lab::run::grade::Grade;
 use lab::run::runner;
@@ -31,7 +32,7 @@ pub(super) const SCHEMA: &str = "raftlab/control/1";
 
 const EXTENSION: &str = "control";
 
-/// The seeds on which the reference runs.
+/// The tests that the reference runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Scope {
     Failed,
@@ -43,8 +44,6 @@ pub(crate) enum Scope {
 pub(crate) struct Request<'a> {
     pub(crate) test: &'a Test,
     pub(crate) seeds: SeedRange,
-    /// True for all public or all hidden seeds. Only then does a limit on their median apply.
-    is_complete: bool,
 }
 
 /// A run of the reference.
@@ -61,6 +60,8 @@ pub(crate) enum Verdict {
     Passed,
     /// The reference lacks the task, or the test does not apply to it.
     NotImplemented,
+    /// The process was killed, or the kit failed. Such a run is never stored.
+    Unknown,
     /// There is no seed if a median exceeded its limit.
     Failed {
         seed: Option<u64>,
@@ -94,19 +95,11 @@ pub(crate) fn requests<'a>(
 ) -> Vec<Request<'a>> {
     let mut requests = Vec::new();
     for &test in tests {
-        let scores = reports.iter().filter_map(|report| report.test(&test.id));
-        let failed = Vec::from_iter(scores.filter(|score| score.is_judged() && score.class.is_some()));
-        // Partial credit and medians depend on all seeds.
-        let is_complete = scope == Scope::All
-            || failed.iter().any(|score| {
-                score.share.is_some() || (score.class, score.failed_seed) == (Some(Class::Performance), None)
-            });
-        let seeds = BTreeSet::from_iter(failed.iter().map(|score| score.failed_seed.unwrap_or(1)));
-        let ranges = match is_complete {
-            true => all_seeds(test),
-            false => seeds.into_iter().map(|seed| SeedRange { first: seed, last: seed }).collect(),
-        };
-        requests.extend(ranges.into_iter().map(|seeds| Request { test, seeds, is_complete }));
+        let mut scores = reports.iter().filter_map(|report| report.test(&test.id));
+        if scope == Scope::All || scores.any(|score| score.is_judged() && score.class.is_some()) {
+            // A seed gives each design another run, so a faulty test may fail the reference on any other seed.
+            requests.extend(all_seeds(test).into_iter().map(|seeds| Request { test, seeds }));
+        }
     }
     requests
 }
@@ -122,9 +115,7 @@ pub(super) fn run(mut requests: Vec<Request<'_>>, binaries: &Binaries) -> Result
         let round = Vec::from_iter(requests.extract_if(.., is_first));
         let tests = Vec::from_iter(round.iter().map(|request| request.test));
         let grades = runner::all(&tests, binaries, |test| seeds[&test.id], |_| {})?;
-        runs.extend(
-            round.iter().zip(&grades.0).map(|(request, grade)| request.result(request.verdict(grade))),
-        );
+        runs.extend(round.iter().zip(&grades.0).map(|(request, grade)| request.result(Verdict::of(grade))));
     }
     Ok(runs)
 }
@@ -133,19 +124,22 @@ impl Request<'_> {
     pub(crate) fn result(&self, verdict: Verdict) -> Run {
         Run { test: self.test.id.clone(), seeds: (self.seeds.first, self.seeds.last), verdict }
     }
+}
 
-    fn verdict(&self, grade: &Grade) -> Verdict {
+impl Verdict {
+    fn of(grade: &Grade) -> Verdict {
         let Some(failure) = grade.failure() else { return Verdict::Passed };
         match (failure.class, grade.failed_seed()) {
             (Class::NotStarted | Class::NotJudged, _) => Verdict::NotImplemented,
-            (Class::Performance, None) if !self.is_complete => Verdict::Passed,
+            (Class::KitFault, _) => Verdict::Unknown,
+            _ if !has_verdict(grade) => Verdict::Unknown,
             (_, seed) => Verdict::Failed { seed, summary: failure.summary.clone() },
         }
     }
 }
 
 impl Control {
-    /// Runs the requests that no file in `out` answers yet.
+    /// Runs the requests that no file in `out` answers yet, or all of them if `is_fresh`.
     ///
     /// # Errors
     ///
@@ -153,6 +147,7 @@ impl Control {
     pub(crate) fn perform(
         (kit, code): (&Kit, Code),
         (out, plan): (&Path, &Plan),
+        is_fresh: bool,
         mut requests: Vec<Request<'_>>,
         run_reference: impl FnOnce(&Overlay, Vec<Request<'_>>) -> Result<Vec<Run>, Error>,
     ) -> Result<Control, Error> {
@@ -175,6 +170,9 @@ impl Control {
         let mut known = BTreeMap::from_iter(
             stored.flat_map(|stored| stored.runs).map(|run| ((run.test.clone(), run.seeds), run)),
         );
+        if is_fresh {
+            known.clear();
+        }
         requests.retain(|Request { test, seeds, .. }| {
             known
                 .remove(&(test.id.clone(), (seeds.first, seeds.last)))
@@ -189,12 +187,29 @@ impl Control {
         }
         say("checking the tests against the reference");
         match run_reference(&reference, requests) {
-            Ok(runs) => control.runs.extend(runs),
+            Ok(runs) => control.add(runs),
             Err(interrupted @ Error::Interrupted(_)) => return Err(interrupted),
             Err(Error::DoesNotCompile { .. }) => control.obstacle = Some("does not compile".into()),
             Err(error) => control.obstacle = Some(format!("cannot run: {error}")),
         }
         Ok(control)
+    }
+
+    fn add(&mut self, runs: Vec<Run>) {
+        let mut unknown = Vec::new();
+        for run in runs {
+            if run.verdict != Verdict::Unknown {
+                self.runs.push(run);
+            } else if !unknown.contains(&run.test) {
+                unknown.push(run.test);
+            }
+        }
+        if !unknown.is_empty() {
+            self.obstacle = Some(format!(
+                "got no verdict in {}: its process was killed, or the kit failed. Repeat `cargo lab grade` to try again",
+                shortened(&unknown)
+            ));
+        }
     }
 
     pub(crate) fn write(&self, out: &Folder, shard: usize) -> Result<(), Error> {

@@ -108,8 +108,8 @@ pub(crate) struct GradeArguments {
     /// Write a diagram for up to N failing runs per submission, one for each cause of failure.
     #[arg(long, value_name = "N", default_value_t = 3)]
     pub(crate) pages: usize,
-    /// The seeds on which the reference runs as a control: those that a submission has failed, all, or none.
-    #[arg(long, value_name = "SEEDS", default_value = "failed")]
+    /// The tests that the reference runs as a control, on all graded seeds: those that a submission has failed, all, or none.
+    #[arg(long, value_name = "TESTS", default_value = "failed")]
     pub(crate) control: Scope,
     /// The folder for the results, instead of `lab/grades` in cargo's target folder.
     #[arg(long, value_name = "FOLDER")]

@@ -208,10 +208,13 @@ impl<'a> Class<'a> {
         let current = |name| results::read(out, name).filter(|report| plan.accepts(name, &report.input));
         let reports = Vec::from_iter(names.filter_map(|(_, name)| current(name)));
         let requests = control::requests(arguments.control, &self.tests, &reports, |test| grader.seeds(test));
-        let control =
-            Control::perform((self.kit, arguments.code()), (out, plan), requests, |reference, requests| {
-                grader.run_reference(reference, requests)
-            })?;
+        let control = Control::perform(
+            (self.kit, arguments.code()),
+            (out, plan),
+            arguments.fresh,
+            requests,
+            |reference, requests| grader.run_reference(reference, requests),
+        )?;
         // The warnings about a whole class follow its table.
         if reports.len() < plan.submissions.len() || shard != Shard::WHOLE {
             control.warnings(out, &reports).iter().for_each(|warning| say(warning));

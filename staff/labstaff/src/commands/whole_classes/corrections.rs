@@ -40,7 +40,7 @@ fn a_test_that_the_reference_fails_is_reported_until_it_is_waived() {
     let warning = summary();
     for expected in [
         "1 of 2 submissions passed",
-        "replay 2a::re_election --seed 1 --solution",
+        "replay 2a::re_election --seed 8 --solution",
         "--weight 2a::re_election=0",
     ] {
         assert!(warning.contains(expected), "{warning}");
@@ -53,6 +53,20 @@ fn a_test_that_the_reference_fails_is_reported_until_it_is_waived() {
     assert!(!summary().contains("reference"));
     course.grade(&format!("{TESTS} --seeds 2")).unwrap();
     assert!(summary().contains("no control"));
+}
+
+#[test]
+fn a_killed_control_is_repeated_and_so_is_any_with_fresh() {
+    let course = course();
+    let summary_after = |flaw, options| {
+        course.write("reference", flaw);
+        course.grade(&format!("{TESTS} {options}")).unwrap();
+        course.export("csv", "").unwrap().1
+    };
+    let killed = summary_after("killed", "");
+    assert!(killed.contains("no control") && !killed.contains("may be wrong"), "{killed}");
+    assert!(summary_after("2a::re_election", "").contains("may be wrong"));
+    assert!(!summary_after("", "--fresh").contains("reference"));
 }
 
 #[test]

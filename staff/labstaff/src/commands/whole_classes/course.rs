@@ -105,13 +105,17 @@ impl Grading for FakeGrader<'_> {
         vec![SeedRange { first: 1, last: test.seeds }]
     }
 
-    /// The file `reference` names a test that it fails, or says `broken`.
+    /// The file `reference` names a test that it fails on seed 8, or says `broken` or `killed`.
     fn run_reference(&mut self, _: &Overlay, requests: Vec<Request<'_>>) -> Result<Vec<Run>, Error> {
         let flaw = std::fs::read_to_string(self.course.path("reference")).unwrap_or_default();
-        let run = |request: &Request<'_>| match request.test.id == flaw {
-            true => request
-                .result(Verdict::Failed { seed: Some(request.seeds.first), summary: "no leader".into() }),
-            false => request.result(Verdict::Passed),
+        let run = |request: &Request<'_>| {
+            if flaw == "killed" {
+                request.result(Verdict::Unknown)
+            } else if request.test.id == flaw && (request.seeds.first..=request.seeds.last).contains(&8) {
+                request.result(Verdict::Failed { seed: Some(8), summary: "no leader".into() })
+            } else {
+                request.result(Verdict::Passed)
+            }
         };
         if flaw == "broken" { Err(Error::Kit(flaw)) } else { Ok(requests.iter().map(run).collect()) }
     }
