@@ -9,7 +9,7 @@ use lab::kit::Kit;
 use labgrading::Catalog;
 
 use super::sweep;
-use crate::stderr::say;
+use crate::stderr::{folded, say};
 use crate::submissions::corrections::adjustments::Adjustments;
 use crate::submissions::corrections::weights::WeightArgument;
 use crate::submissions::overview::Book;
@@ -92,6 +92,9 @@ pub(super) fn combine(
     }
     if let Some(table) = adjustments {
         plan.adjustments = Adjustments::read(table, &plan.authors(), &reports)?;
+        for line in plan.adjustments.changes(&stored.adjustments, &plan.authors()) {
+            say(&folded(&line));
+        }
     }
     // A shard may have run with an earlier table of late days. An older folder may have penalties, but no table.
     let scoring =

@@ -5,10 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::csv::heading;
 use super::identity::{Identity, Kind, Submitters};
 use super::names::{is_number, letters, plain};
+use super::rows::others;
 use super::systems::{self, classroom};
 
 /// The columns of a table of names.
 const PAIR: [&str; 2] = ["submission", "student"];
+
+/// The titles of two rosters. The first column has GitHub usernames.
+const CLASSROOM_50: [&str; 4] = ["username", "firstname", "lastname", "email"];
+const GITHUB_CLASSROOM: [&str; 2] = ["githubusername", "identifier"];
 
 /// An author of a submission. A group's submission may have several.
 #[derive(Clone, Debug)]
@@ -53,13 +58,13 @@ pub(crate) fn authors(submissions: &[String], submitters: &Submitters) -> Vec<Au
 /// # Errors
 ///
 /// If it is unclear which column is which, or if the table separates files that were graded together.
-pub(crate) fn assign(authors: &mut Vec<Author>, rows: &[Vec<String>]) -> Result<Vec<String>, String> {
+pub(crate) fn assign(authors: &mut Vec<Author>, rows: &[Vec<String>]) -> Result<(), String> {
     let submissions: BTreeSet<String> = authors.iter().map(|author| author.submission.clone()).collect();
     if columns(rows, PAIR).is_none()
-        && let Some(roster) = columns(rows, ["username", "firstname", "lastname", "email"])
+        && let Some(roster) = columns(rows, CLASSROOM_50)
     {
         identify(authors, &submissions, roster);
-        return Ok(Vec::new());
+        return Ok(());
     }
     let (known, unknown): (Vec<_>, Vec<_>) =
         pairs(rows, &submissions)?.into_iter().partition(|(submission, _)| submissions.contains(submission));
@@ -83,7 +88,31 @@ pub(crate) fn assign(authors: &mut Vec<Author>, rows: &[Vec<String>]) -> Result<
             is_merged: false,
         });
     }
-    Ok(unknown.into_iter().map(|(submission, _)| submission).filter(|name| !name.is_empty()).collect())
+    Ok(())
+}
+
+/// Quotes each row of a table of names that applies to none of the `submissions`.
+pub(crate) fn unused_rows(table: &str, rows: &[Vec<String>], submissions: &[String]) -> Vec<String> {
+    let place = |titles: &[&str]| {
+        let position = |row: &[String], title: &str| row.iter().position(|cell| letters(cell) == title);
+        let heading = heading(rows, |row| titles.iter().all(|title| position(row, title).is_some()))?;
+        Some((heading, position(&rows[heading], titles[0])?))
+    };
+    let cell = |row: usize, column: usize| rows[row].get(column).map_or("", |cell| cell.trim());
+    let is_submission = |name: &str| submissions.iter().any(|submission| submission == name);
+    if let Some((heading, column)) = place(&PAIR) {
+        return others(table, rows, |row| row == heading || is_submission(cell(row, column)));
+    }
+    let Some((heading, column)) = place(&CLASSROOM_50).or_else(|| place(&GITHUB_CLASSROOM)) else {
+        return others(table, rows, |row| is_submission(cell(row, 0)));
+    };
+    let repositories: Vec<&str> = submissions.iter().map(String::as_str).collect();
+    let listed = (heading + 1..rows.len())
+        .map(|row| plain(cell(row, column)))
+        .filter(|user| !user.is_empty())
+        .collect();
+    let users: BTreeSet<String> = classroom::usernames(&repositories, &listed).into_values().collect();
+    others(table, rows, |row| row == heading || users.contains(&plain(cell(row, column))))
 }
 
 /// Gives the author of each repository the name and the email address from Classroom 50's roster. Either may be empty.
@@ -124,7 +153,7 @@ fn pairs(rows: &[Vec<String>], submissions: &BTreeSet<String>) -> Result<BTreeSe
     if let Some(pairs) = columns(rows, PAIR) {
         return Ok(pairs.into_iter().map(Into::into).collect());
     }
-    if let Some(roster) = columns(rows, ["githubusername", "identifier"]) {
+    if let Some(roster) = columns(rows, GITHUB_CLASSROOM) {
         let linked = roster.into_iter().filter(|[user, student]| !user.is_empty() && !student.is_empty());
         let students: BTreeMap<String, String> =
             linked.map(|[user, student]| (plain(&user), student)).collect();

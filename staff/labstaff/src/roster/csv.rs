@@ -17,6 +17,8 @@ pub(crate) struct Table {
     pub(crate) rows: Vec<Vec<String>>,
     /// `None` if the encoding was not recognized and Windows-1252 was assumed.
     encoding: Option<Encoding>,
+    /// The index of the line on which each row starts. Blank lines have no row, and a cell may span several.
+    lines: Vec<usize>,
     separator: char,
     line_end: &'static str,
     /// True if the first line declares the separator, as in `sep=;`.
@@ -48,11 +50,22 @@ impl Table {
         let first = text.lines().next().unwrap_or_default();
         let named = first.strip_prefix("sep=").and_then(|rest| rest.chars().next());
         let separator = named.filter(char::is_ascii).unwrap_or_else(|| separator_of(&text));
-        let mut rows = rows_of(&text, separator as u8)?;
+        let (mut lines, mut rows): (Vec<_>, Vec<_>) = rows_of(&text, separator as u8)?.into_iter().unzip();
         if named.is_some() {
             rows.remove(0);
+            lines.remove(0);
         }
-        Ok(Table { rows, encoding, separator, line_end, names_separator: named.is_some() })
+        Ok(Table { rows, lines, encoding, separator, line_end, names_separator: named.is_some() })
+    }
+
+    /// The rows, padded with empty ones so that the index of each is that of its line.
+    pub(crate) fn by_line(&self) -> Vec<Vec<String>> {
+        let mut padded = Vec::new();
+        for (&line, row) in self.lines.iter().zip(&self.rows) {
+            padded.resize(line.max(padded.len()), Vec::new());
+            padded.push(row.clone());
+        }
+        padded
     }
 
     /// A warning for the user if the encoding had to be guessed.
@@ -81,7 +94,7 @@ impl Table {
 /// The index of the first row that satisfies `is_heading`. Some tables begin with a title.
 pub(crate) fn heading(rows: &[Vec<String>], is_heading: impl Fn(&[String]) -> bool) -> Option<usize> {
     const TITLES_MAX: usize = 5;
-    rows.iter().take(TITLES_MAX).position(|row| is_heading(row))
+    (0..rows.len()).filter(|&row| !rows[row].is_empty()).take(TITLES_MAX).find(|&row| is_heading(&rows[row]))
 }
 
 /// Decodes text. If the encoding is not recognized, falls back to Windows-1252 and reports it as `None`.
@@ -121,7 +134,11 @@ fn separator_of(text: &str) -> char {
     ['\t', ';', ','].into_iter().max_by_key(|&separator| count(separator)).unwrap_or(',')
 }
 
-fn rows_of(text: &str, separator: u8) -> Result<Vec<Vec<String>>, String> {
+/// Each row, after the index of its first line.
+fn rows_of(text: &str, separator: u8) -> Result<Vec<(usize, Vec<String>)>, String> {
+    let line_end = if text.contains('\n') { '\n' } else { '\r' };
+    let mut line = 0;
+    let mut offset = 0;
     let mut reader = ReaderBuilder::new().delimiter(separator).build();
     let (mut input, mut rows) = (text.as_bytes(), Vec::new());
     let (mut output, mut ends) = (vec![0; text.len() + 1], vec![0; text.len() + 1]);
@@ -140,7 +157,11 @@ fn rows_of(text: &str, separator: u8) -> Result<Vec<Vec<String>>, String> {
                     start = end;
                     cell
                 });
-                rows.push(cells.collect::<Vec<String>>());
+                let source = &text[offset..text.len() - input.len()];
+                let blank = source.len() - source.trim_start_matches(['\r', '\n']).len();
+                rows.push((line + source[..blank].matches(line_end).count(), cells.collect::<Vec<String>>()));
+                line += source.matches(line_end).count();
+                offset += source.len();
                 (written, count) = (0, 0);
             }
             ReadRecordResult::End => break,
@@ -150,13 +171,22 @@ fn rows_of(text: &str, separator: u8) -> Result<Vec<Vec<String>>, String> {
         }
     }
     let is_open = text.matches('"').count() % 2 == 1
-        && rows.last().is_some_and(|row| row.iter().any(|cell| cell.contains(['\n', '\r'])));
+        && rows.last().is_some_and(|(_, row)| row.iter().any(|cell| cell.contains(['\n', '\r'])));
     if is_open { Err("a quotation mark is not closed".into()) } else { Ok(rows) }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_row_keeps_its_line() {
+        for end in ["\n", "\r\n", "\r"] {
+            let text = "\na,b\n\n\"c\nd\",e\nf,g".replace('\n', end);
+            let rows = Table::parse(text.as_bytes()).unwrap().by_line();
+            assert_eq!(rows.iter().map(Vec::len).collect::<Vec<_>>(), [0, 2, 0, 2, 0, 2], "{end:?}");
+        }
+    }
 
     #[test]
     fn what_was_written_is_read_again() {

@@ -8,4 +8,5 @@ pub(crate) mod csv;
 pub(crate) mod identity;
 pub(crate) mod matcher;
 pub(crate) mod names;
+pub(crate) mod rows;
 pub(crate) mod systems;

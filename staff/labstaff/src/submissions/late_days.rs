@@ -10,11 +10,14 @@ use crate::roster::authors::Author;
 use crate::roster::csv::{Table, heading};
 use crate::roster::matcher::{Mismatch, Roster};
 use crate::roster::names::{is_number, plain};
+use crate::roster::rows;
 use crate::roster::systems::canvas;
-use crate::stderr::{folded, say, shortened};
+use crate::stderr::{folded, say};
 
 /// The numeric columns. The first is required.
 const COLUMNS: [&str; 2] = ["days_late", "attempts"];
+
+const TABLE: &str = "the table of late days";
 
 const NO_MATCH: &str = "match no submission";
 
@@ -44,20 +47,23 @@ pub(crate) struct Matches {
     pub(crate) unused: Vec<String>,
     /// A line on each match that no name confirms.
     pub(crate) by_id: Vec<String>,
+    /// The number of submissions whose row has no numbers.
+    only_names: usize,
 }
 
 impl LateDays {
     /// Reads the table in `file`. Also returns a warning for the user, if there is one.
     pub(crate) fn read(file: &Path) -> Result<(LateDays, Option<String>), Error> {
         let table = Table::read(file)?;
-        people_in(&table.rows).map_err(|why| {
+        let rows = table.by_line();
+        people_in(&rows).map_err(|why| {
             Error::Usage(folded(&format!(
                 "{}: {why}. The table needs the columns name and days_late, and may have attempts",
                 file.display()
             )))
         })?;
         let guess = table.guess().map(|guess| format!("{}: {guess}", file.display()));
-        Ok((LateDays(table.rows), guess))
+        Ok((LateDays(rows), guess))
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -73,7 +79,7 @@ impl LateDays {
         if self.is_empty() {
             return Ok(Default::default());
         }
-        let (people, handed_in, columns) = people_in(&self.0).map_err(|why| {
+        let (people, handed_in, unread) = people_in(&self.0).map_err(|why| {
             Error::Usage(folded(&format!(
                 "the earlier table of late days: {why}; pass --metadata to replace it"
             )))
@@ -114,9 +120,9 @@ impl LateDays {
             ))));
         }
         let rows = unused.into_iter().map(|row| format!("the late days of {} {NO_MATCH}", people.show(row)));
-        let columns = columns.iter().map(|title| format!("the column '{title}' in the table of late days"));
+        let only_names = found.values().filter(|numbers| numbers.is_none()).count();
         let handed_in = found.into_iter().filter_map(|(name, numbers)| Some((name, numbers?))).collect();
-        Ok(Matches { handed_in, unused: rows.chain(columns).collect(), by_id })
+        Ok(Matches { handed_in, unused: rows.chain(unread).collect(), by_id, only_names })
     }
 }
 
@@ -157,25 +163,23 @@ pub(crate) fn late_days(
         false => LateDays::read(file)?,
     };
     note.iter().for_each(|note| say(note));
-    let Matches { handed_in, unused, by_id } = late.of(authors)?;
+    let Matches { unused, by_id, only_names, .. } = late.of(authors)?;
     by_id.iter().for_each(|line| say(&folded(&format!("note: {line}"))));
     unused.iter().for_each(|unused| say(&folded(&format!("unused: {unused}"))));
     if unused.iter().any(|unused| unused.ends_with(NO_MATCH)) {
         say(&folded(ADVICE));
     }
-    // The earlier run would already have rejected an ambiguous name.
-    let before = earlier.of(authors).unwrap_or_default().handed_in;
-    let lost: Vec<&String> = before.keys().filter(|name| !handed_in.contains_key(*name)).collect();
-    if !lost.is_empty() {
-        say(&format!(
-            "these were in the earlier table of late days, and are not in this one: {}",
-            shortened(&lost)
-        ));
+    let (_, before, _) = people_in(&earlier.0).unwrap_or_default();
+    let had_numbers = |row| matches!(before.get(&row), Some(Some(_)));
+    let mut lines = rows::removed("the earlier table of late days", &earlier.0, had_numbers, &late.0);
+    lines.extend(rows::only_names(TABLE, only_names));
+    for line in lines {
+        say(&folded(&line));
     }
     Ok(late)
 }
 
-/// The people in a table, the numbers in each row unless they are blank, and the titles of the unused columns.
+/// The people in a table, the numbers in each row unless they are blank, and a line on each column or row that is not read.
 type Parsed = (Roster, BTreeMap<usize, Option<HandedIn>>, Vec<String>);
 
 fn people_in(rows: &[Vec<String>]) -> Result<Parsed, String> {
@@ -212,7 +216,14 @@ fn people_in(rows: &[Vec<String>]) -> Result<Parsed, String> {
         }
     }
     let unused = others.into_iter().filter(|&at| !people.uses_column(at) && !titles[at].trim().is_empty());
-    let unused = unused.map(|at| titles[at].clone()).collect();
+    let mut unused: Vec<String> =
+        unused.map(|at| format!("the column '{}' in {TABLE}", titles[at])).collect();
+    unused.extend(rows::others(TABLE, rows, |row| row == heading || named.contains(&row)));
+    for &row in &named {
+        if rows[row].iter().skip(titles.len()).any(|cell| !cell.trim().is_empty()) {
+            unused.push(format!("the cells without a title in {}", rows::quote(TABLE, rows, row)));
+        }
+    }
     Ok((people, handed_in, unused))
 }
 

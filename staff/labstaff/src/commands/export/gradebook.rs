@@ -9,10 +9,11 @@ use lab::Error;
 use super::column::{Column, has_decimal_comma, is_numeric, is_points_possible, number};
 use super::input::Graded;
 use super::summary::{Summary, Topic};
-use crate::roster::authors::{Author, assign};
+use crate::roster::authors::{Author, assign, unused_rows};
 use crate::roster::csv::Table;
 use crate::roster::matcher::Roster;
 use crate::roster::names::plain;
+use crate::roster::rows::others;
 use crate::roster::systems::moodle;
 use crate::stderr::folded;
 use crate::submissions::plan::Plan;
@@ -84,11 +85,10 @@ pub(super) fn filled(
     plan.submissions = names.into_iter().collect();
     let mut authors = plan.authors();
     if let Some(file) = &arguments.names {
-        let unknown = assign(&mut authors, &Table::read(file)?.rows).map_err(|why| usage(file, why))?;
-        summary.extend(
-            Topic::Unused,
-            unknown.iter().map(|name| format!("{}: there is no submission '{name}'", file.display())),
-        );
+        let table = Table::read(file)?;
+        assign(&mut authors, &table.rows).map_err(|why| usage(file, why))?;
+        let unused = unused_rows(&file.display().to_string(), &table.by_line(), &plan.submissions);
+        summary.extend(Topic::Unused, unused.iter().map(|row| format!("there is no submission for {row}")));
     }
     let file = arguments.gradebook.as_deref().unwrap_or(Path::new(""));
     let table = Table::read(file)?;
@@ -115,6 +115,12 @@ fn fill(
         );
     }
     let people = people_in(&table.rows, column.heading, arguments.only.as_deref())?;
+    let named: BTreeSet<usize> = people.rows().collect();
+    let is_read = |row| row <= column.heading || named.contains(&row) || is_points_possible(&table.rows[row]);
+    // Canvas has a row of posting policies above the students.
+    let is_accounted_for =
+        |row| is_read(row) || table.rows[row..].iter().any(|later| is_points_possible(later));
+    summary.extend(Topic::Unused, others("the gradebook", &table.rows, is_accounted_for));
     let mark = if has_decimal_comma(&table.rows) { "," } else { "." };
     let (mut filled, mut students) = (0, BTreeMap::<_, Vec<_>>::new());
     for (row, graded) in rows_of(&people, authors, class, summary) {

@@ -52,10 +52,11 @@ impl Summary {
         let mut summary = Summary { warnings: results::warnings(out, plan, &reports), ..Summary::default() };
         summary.extend(Topic::Note, plan.notice().map(String::from));
         // An earlier release may have applied a table that is now considered unclear.
-        let Matches { handed_in, unused, by_id } = plan.late.of(&plan.authors()).unwrap_or_else(|doubt| {
-            summary.add(Topic::Late, doubt.to_string());
-            Default::default()
-        });
+        let Matches { handed_in, unused, by_id, .. } =
+            plan.late.of(&plan.authors()).unwrap_or_else(|doubt| {
+                summary.add(Topic::Late, doubt.to_string());
+                Default::default()
+            });
         summary.extend(Topic::Unused, unused);
         summary.extend(Topic::Note, by_id);
         summary.known_lateness = handed_in.into_keys().collect();

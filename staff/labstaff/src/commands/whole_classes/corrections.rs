@@ -6,6 +6,7 @@ use std::fs;
 use labworktree::below;
 
 use super::course::Course;
+use crate::submissions::plan::Plan;
 
 /// They are worth 1, 3 and 3 points.
 const TESTS: &str = "2a::vote_table 2a::initial_election 2a::re_election";
@@ -142,11 +143,15 @@ fn bad_input_is_named_and_changes_nothing() {
         "Wei Li,1,x",
         "empty,1,x",
         "Ada Alpha,-1,fine",
+        "ada alpha,-1,Fine",
+        "Bo Beta,1,5",
     ] {
         course.write("a.csv", &format!("name,adjustment,reason\nAda Alpha,-1,fine\n{row}\n"));
         let error = refusal("--weight 2a::vote_table=0 --adjustments @a.csv");
         assert!(error.contains("line 3"), "{row}: {error}");
     }
+    course.write("a.csv", "name,adjustment,reason\nBo Beta,1,x\nbetabo_102_9002,2,y\n");
+    assert!(refusal("--adjustments @a.csv").contains("line 2 and another row both name betabo_102_9002"));
     assert!(refusal("--weight 2b::backup=0").contains("no such test"));
     assert!(refusal("--weight 2a::vote_table=0 --weight 2a::vote_table=2").contains("twice"));
     assert!(
@@ -154,4 +159,54 @@ fn bad_input_is_named_and_changes_nothing() {
             .contains("no points")
     );
     assert_eq!(files(&course), before);
+}
+
+#[test]
+fn a_row_with_other_separators_is_listed_with_its_line_in_every_table() {
+    let course = course();
+    course.grade(TESTS).unwrap();
+    course.write("gradebook.csv", "Student,ID,Grade\nPoints Possible,,100\n\"Beta, Bo\",102,\n,,7\n");
+    for row in [
+        "Bo Beta，3，申诉成功",
+        "Bo Beta;3;x",
+        "Bo Beta\t3\tx",
+        "Bo Beta 3 x",
+        "\"Bo Beta,3,x\"",
+        "Bo Beta，3",
+    ] {
+        course.write("a.csv", &format!("name,adjustment,reason\nAda Alpha,,\n\n{row}\n"));
+        course.write("late.csv", &format!("name,days_late\nAda Alpha,\n\n\n{row}\n"));
+        course.write("names.csv", &format!("submission,student\nbetabo_102_9002,102\n\n\n\n{row}\n"));
+        assert_eq!(grades(&course, "--adjustments @a.csv --metadata @late.csv"), ["7/7", "4/7"]);
+        let (_, summary) = course.fill("--names @names.csv").unwrap();
+        for expected in [
+            "unused: line 4 of the adjustments",
+            "line 5",
+            "no submission for line 6",
+            "line 4 of the gradebook",
+        ] {
+            assert!(summary.contains(expected), "{row}: {expected}: {summary}");
+        }
+        assert!(!summary.contains("line 2"), "{summary}");
+    }
+}
+
+#[test]
+fn a_new_table_names_the_rows_that_it_removes() {
+    let course = course();
+    course.grade(TESTS).unwrap();
+    let plan_with = |table| {
+        course.write("a.csv", table);
+        grades(&course, "--adjustments @a.csv");
+        Plan::read(&course.path("out")).unwrap().unwrap()
+    };
+    let old = plan_with("name,adjustment,reason\nAda Alpha,-1,style\nBo Beta,2,appeal\n");
+    let new = plan_with("reason,name,adjustment\nstyle,Ada Alpha,-1\n,Bo Beta,\n");
+    assert_eq!(
+        new.adjustments.changes(&old.adjustments, &new.authors()),
+        [
+            "removed: line 3 of the earlier adjustments: Bo Beta,2,appeal",
+            "note: 1 row of the adjustments only names a student"
+        ]
+    );
 }

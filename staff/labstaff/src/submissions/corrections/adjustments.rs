@@ -10,15 +10,21 @@ use super::{Adjustment, POINTS_MAX};
 use crate::roster::authors::Author;
 use crate::roster::csv::{Table, heading};
 use crate::roster::matcher::Roster;
-use crate::roster::names::{letters, plain};
+use crate::roster::names::{is_number, letters, plain};
+use crate::roster::rows;
 use crate::stderr::{folded, say};
 use crate::submissions::late_days::{rows_of, whole};
 use crate::submissions::report::Report;
+
+const TABLE: &str = "the adjustments";
 
 const COLUMNS: &str = "The table needs the columns name, adjustment and reason";
 
 /// How to make a row unambiguous.
 const ADVICE: &str = "In the column name, write the submission's full name";
+
+const UNSUPPORTED: &str =
+    "For a student without a submission, or for one member of a group, edit the exported gradebook instead";
 
 /// The rows of the table. They are matched again in each run, because a new upload has a new name.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
@@ -28,10 +34,27 @@ pub(crate) struct Adjustments(Vec<Vec<String>>);
 /// What the table says about a class.
 #[derive(Default)]
 struct Matches {
-    /// For each submission, the description of its row, and its adjustments.
-    found: BTreeMap<String, (String, Vec<Adjustment>)>,
-    /// The rows that match no submission.
+    /// For each submission, the description of its first row, and its adjustments.
+    found: BTreeMap<String, (String, ByRow)>,
+    /// Why some adjustments apply to no submission.
     unmatched: Vec<String>,
+    /// The rows that have no adjustment, and name no submission either.
+    unread: Vec<String>,
+    /// The number of rows that only name a submission.
+    only_names: usize,
+}
+
+/// Adjustments, by the index of their rows.
+type ByRow = BTreeMap<usize, Adjustment>;
+
+/// A table's content. A student is known by the index of their first row.
+#[derive(Default)]
+struct Parsed {
+    heading: usize,
+    people: Roster,
+    adjustments: BTreeMap<usize, ByRow>,
+    /// The student in each row without an adjustment.
+    blank: BTreeMap<usize, usize>,
 }
 
 impl Adjustments {
@@ -45,11 +68,23 @@ impl Adjustments {
             |why: String| Error::Usage(folded(&format!("{}: {why}.\nNothing was changed.", file.display())));
         let table = Table::read(file)?;
         table.guess().iter().for_each(|guess| say(&folded(&format!("{}: {guess}", file.display()))));
-        let matches = match_rows(&table.rows, authors).map_err(refusal)?;
+        let rows = table.by_line();
+        let matches = match_rows(&rows, authors).map_err(refusal)?;
+        matches.check_reasons().map_err(refusal)?;
         match &matches.unused(reports)[..] {
-            [] => Ok(Adjustments(if matches.found.is_empty() { Vec::new() } else { table.rows })),
+            [] if table.rows.len() == 1 => Ok(Adjustments::default()),
+            [] => Ok(Adjustments(rows)),
             unused => Err(refusal(unused.join(";\n"))),
         }
+    }
+
+    /// What to say when this table replaces an `earlier` one.
+    pub(crate) fn changes(&self, earlier: &Adjustments, authors: &[Author]) -> Vec<String> {
+        let before = parse(&earlier.0).unwrap_or_default();
+        let had_effect = |row| row > before.heading && !before.blank.contains_key(&row);
+        let mut lines = rows::removed("the earlier adjustments", &earlier.0, had_effect, &self.0);
+        lines.extend(rows::only_names(TABLE, match_rows(&self.0, authors).unwrap_or_default().only_names));
+        lines
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -73,37 +108,71 @@ impl Adjustments {
                 "the stored adjustments: {why}.\nTo replace them, run `cargo lab collect OUT --adjustments FILE`."
             )))
         })?;
-        Ok(matches.found.into_iter().map(|(name, (_, adjustments))| (name, adjustments)).collect())
+        Ok(matches
+            .found
+            .into_iter()
+            .map(|(name, (_, adjustments))| (name, adjustments.into_values().collect()))
+            .collect())
     }
 
-    /// A warning about each adjustment that no longer has its full effect.
+    /// A warning about each adjustment that no longer has its full effect, and about each unused row.
     pub(in crate::submissions) fn warnings(&self, authors: &[Author], reports: &[Report]) -> Vec<String> {
         let limited = reports.iter().filter(|report| report.excess() != 0);
         let limited = limited.map(|report| format!("{} is limited to {}", report.name, report.out_of()));
-        let unused = match_rows(&self.0, authors).unwrap_or_default().unused(reports);
-        unused.into_iter().chain(limited).map(|line| folded(&format!("adjustment: {line}"))).collect()
+        let matches = match_rows(&self.0, authors).unwrap_or_default();
+        let lines = matches.unused(reports).into_iter().chain(limited);
+        let mut warnings: Vec<String> = lines.map(|line| folded(&format!("adjustment: {line}"))).collect();
+        warnings.extend(matches.unread.iter().map(|row| folded(&format!("unused: {row}"))));
+        if !matches.unread.is_empty() {
+            warnings.push(folded(
+                "An unused row has no adjustment, and names no submission. If it should have, separate its cells as in the line of titles.",
+            ));
+        }
+        warnings
     }
 }
 
 impl Matches {
+    /// Refuses likely slips in a new table. A stored one keeps its meaning.
+    fn check_reasons(&self) -> Result<(), String> {
+        for (_, adjustments) in self.found.values() {
+            let mut seen = BTreeSet::new();
+            for (row, Adjustment { points, reason }) in adjustments {
+                let line = row + 1;
+                if is_number(reason) {
+                    return Err(format!(
+                        "line {line}: its reason is only the number {reason}; give whole points, and a reason in words"
+                    ));
+                }
+                if !seen.insert((points, plain(reason))) {
+                    return Err(format!(
+                        "line {line}: it repeats an earlier line; delete it, or give it another reason"
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
     fn unused(&self, reports: &[Report]) -> Vec<String> {
         let unscored = reports.iter().filter(|report| !report.has_score()).filter_map(|report| {
             let (row, _) = self.found.get(&report.name)?;
             Some(format!("{row} has no score to adjust ({})", report.status.describe()))
         });
-        self.unmatched
-            .iter()
-            .map(|row| format!("{row} matches no submission. {ADVICE}"))
-            .chain(unscored)
-            .collect()
+        self.unmatched.iter().cloned().chain(unscored).collect()
     }
 }
 
 fn match_rows(rows: &[Vec<String>], authors: &[Author]) -> Result<Matches, String> {
-    let (people, adjustments) = parse(rows)?;
+    let Parsed { heading, people, adjustments, blank } = parse(rows)?;
+    let mut known = BTreeSet::new();
     let mut unmatched = BTreeSet::from_iter(adjustments.keys().copied());
     let (mut matches, mut seen) = (Matches::default(), BTreeMap::new());
     for (Author { submission, .. }, (row, _)) in authors.iter().zip(rows_of(&people, authors)) {
+        match &row {
+            Ok(row) => known.extend([*row]),
+            Err(mismatch) => known.extend(mismatch.candidates()),
+        }
         let row = match row {
             Err(mismatch) if mismatch.candidates().iter().any(|row| adjustments.contains_key(row)) => {
                 return Err(format!("{}. {ADVICE}", people.explain(submission, &mismatch)));
@@ -115,17 +184,34 @@ fn match_rows(rows: &[Vec<String>], authors: &[Author]) -> Result<Matches, Strin
             unmatched.remove(&row);
             matches.found.insert(submission.clone(), (people.show(row), own.clone()));
         }
-        if seen.insert(submission, own).is_some_and(|partners| partners != own) {
+        let own: Vec<&Adjustment> = own.into_iter().flat_map(ByRow::values).collect();
+        if seen.insert(submission, own.clone()).is_some_and(|partners| partners != own) {
             let (row, _) = &matches.found[submission];
-            return Err(format!("{row} shares the grade of {submission} with a group. {ADVICE}"));
+            return Err(format!(
+                "{row} shares the grade of {submission} with a group. {ADVICE}. {UNSUPPORTED}"
+            ));
         }
     }
-    matches.unmatched = unmatched.into_iter().map(|row| people.show(row)).collect();
+    for row in unmatched {
+        // By itself, the row may match a submission that a more exact row has taken.
+        let alone = Roster::read(&rows[heading], [(row, &rows[row])].into_iter(), None).unwrap_or_default();
+        let rival = authors.iter().zip(rows_of(&alone, authors)).find(|(_, (found, _))| found.is_ok());
+        let shown = people.show(row);
+        matches.unmatched.push(match rival {
+            Some((author, _)) => {
+                format!("{shown} and another row both name {}; use the same name in both", author.submission)
+            }
+            None => format!("{shown} matches no submission. {ADVICE}. {UNSUPPORTED}"),
+        });
+    }
+    matches.only_names = blank.values().filter(|student| known.contains(student)).count();
+    matches.unread = rows::others(TABLE, rows, |row| {
+        row >= heading && blank.get(&row).is_none_or(|student| known.contains(student))
+    });
     Ok(matches)
 }
 
-/// The students in a table, and their adjustments by the index of each student's first row.
-fn parse(rows: &[Vec<String>]) -> Result<(Roster, BTreeMap<usize, Vec<Adjustment>>), String> {
+fn parse(rows: &[Vec<String>]) -> Result<Parsed, String> {
     let places = |row: &[String], column: &str| {
         Vec::from_iter((0..row.len()).filter(|&at| letters(&row[at]).trim_end_matches('s') == column))
     };
@@ -141,7 +227,9 @@ fn parse(rows: &[Vec<String>]) -> Result<(Roster, BTreeMap<usize, Vec<Adjustment
     let body = || rows.iter().enumerate().skip(heading + 1);
     let everyone =
         Roster::read(titles, body(), None).ok_or(format!("no column identifies students. {COLUMNS}"))?;
-    let (mut first_rows, mut adjustments) = (BTreeMap::new(), BTreeMap::<_, Vec<_>>::new());
+    let mut first_rows = BTreeMap::new();
+    let mut adjustments: BTreeMap<usize, ByRow> = BTreeMap::new();
+    let mut blank = BTreeMap::new();
     for (row, cells) in body() {
         let cell = |at: usize| cells.get(at).map_or("", |cell| cell.trim());
         let fail = |why: &str| Err(format!("line {}: {why}", row + 1));
@@ -152,9 +240,12 @@ fn parse(rows: &[Vec<String>]) -> Result<(Roster, BTreeMap<usize, Vec<Adjustment
         if (titles.len()..cells.len()).any(|at| !cell(at).is_empty()) {
             return fail("it has more cells than titles; put quotation marks around text with a comma");
         }
+        if cell(reason).is_empty() && (cell(points).is_empty() || signed(cell(points)) == Some(0)) {
+            blank.insert(row, first);
+            continue;
+        }
         let words = cell(reason).split(|letter: char| letter.is_control()).filter(|part| !part.is_empty());
         let adjustment = match signed(cell(points)) {
-            _ if cell(points).is_empty() && cell(reason).is_empty() => continue,
             _ if cell(points).is_empty() => return fail("it has a reason, but no adjustment"),
             None => {
                 return fail(&format!(
@@ -162,24 +253,20 @@ fn parse(rows: &[Vec<String>]) -> Result<(Roster, BTreeMap<usize, Vec<Adjustment
                     cell(points)
                 ));
             }
-            Some(0) if cell(reason).is_empty() => continue,
             Some(_) if cell(reason).is_empty() => {
                 return fail("it has no reason, which the student's feedback needs");
             }
             Some(points) => Adjustment { points, reason: Vec::from_iter(words).join(" ") },
         };
-        let own = adjustments.entry(first).or_default();
-        if own.contains(&adjustment) {
-            return fail("it repeats an earlier line; delete it, or give it another reason");
-        }
-        own.push(adjustment);
+        adjustments.entry(first).or_default().insert(row, adjustment);
     }
     let people =
         Roster::read(titles, first_rows.values().map(|&row| (row, &rows[row])), None).unwrap_or_default();
     let named = BTreeSet::from_iter(people.rows());
-    match adjustments.keys().find(|row| !named.contains(row)) {
+    let nameless = adjustments.iter().find(|(student, _)| !named.contains(student));
+    match nameless.and_then(|(_, own)| own.keys().next()) {
         Some(row) => Err(format!("line {}: it names no student", row + 1)),
-        None => Ok((people, adjustments)),
+        None => Ok(Parsed { heading, people, adjustments, blank }),
     }
 }
 
