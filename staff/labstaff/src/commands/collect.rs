@@ -92,7 +92,9 @@ pub(super) fn combine(
     }
     if let Some(table) = adjustments {
         plan.adjustments = Adjustments::read(table, &plan.authors(), &reports)?;
-        for line in plan.adjustments.changes(&stored.adjustments, &plan.authors()) {
+        let authors = plan.authors();
+        plan.adjusted_work.update(&stored.adjustments, &plan.adjustments, &authors, &reports);
+        for line in plan.adjustments.changes(&stored.adjustments, &authors) {
             say(&folded(&line));
         }
     }

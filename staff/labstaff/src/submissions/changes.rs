@@ -89,6 +89,15 @@ fn lines(plan: &Plan, grades: impl Iterator<Item = String>) -> Vec<String> {
     lines
 }
 
+/// True if the submission `old` of the `earlier` plan is gone, and its students have handed in `new` instead.
+pub(crate) fn is_replaced_by(earlier: &Plan, old: &String, plan: &Plan, new: &str) -> bool {
+    let successors = authors(&[new.into()], &plan.submitters);
+    let has_successor =
+        |author: &Author| successors.iter().any(|other| is_same_student(author, other, false));
+    !plan.submissions.contains(old)
+        && authors(std::slice::from_ref(old), &earlier.submitters).iter().all(has_successor)
+}
+
 /// True if the IDs of two authors agree. A number from a file name counts only if the names agree too, or if it
 /// `is_certain` to be a user's.
 fn is_same_student(one: &Author, other: &Author, is_certain: bool) -> bool {

@@ -14,6 +14,7 @@ use laboutput::Folder;
 use serde::{Deserialize, Serialize};
 
 use super::corrections::adjustments::Adjustments;
+use super::corrections::bases::Bases;
 use super::corrections::weights::Weights;
 use super::hidden_seeds::{Derivation, KEPT};
 use super::late_days::LateDays;
@@ -54,6 +55,8 @@ pub(crate) struct Plan {
     pub(crate) weights: Weights,
     #[serde(default, skip_serializing_if = "Adjustments::is_empty")]
     pub(crate) adjustments: Adjustments,
+    #[serde(default, skip_serializing_if = "Bases::is_empty")]
+    pub(crate) adjusted_work: Bases,
     /// The authors that the course system's metadata files name. An export needs them.
     #[serde(default, skip_serializing_if = "Submitters::is_empty")]
     pub(crate) submitters: Submitters,

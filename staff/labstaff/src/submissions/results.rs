@@ -141,6 +141,7 @@ pub(crate) fn conclude(
 /// The warnings about the class as a whole.
 pub(crate) fn warnings(out: &Path, plan: &Plan, reports: &[Report]) -> Vec<String> {
     let mut warnings = plan.adjustments.warnings(&plan.authors(), reports);
+    warnings.extend(plan.adjusted_work.reviews(&plan.adjustments, &plan.authors(), reports));
     if !plan.weights.is_empty() {
         warnings.push(folded(&format!(
             "note: these weights replace the catalogue's points: {}",

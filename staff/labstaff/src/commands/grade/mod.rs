@@ -133,6 +133,7 @@ impl<'a> Class<'a> {
             plan.former = former_grades(&out, earlier, &plan);
             (plan.weights, plan.adjustments) =
                 (earlier.weights.for_tests(&tests), earlier.adjustments.clone());
+            plan.adjusted_work = earlier.adjusted_work.clone();
         }
         let earlier = earlier.map(|plan| plan.late);
         plan.late = late_days::late_days(arguments.metadata.as_deref(), earlier.as_ref(), &plan.authors())?;
@@ -368,6 +369,7 @@ fn confirm_outdating(out: &Path, earlier: &Plan, plan: &Plan, only: &str) -> Res
     let is_outdated = |name: &&String| {
         let result = results::read(out, name);
         *name != only
+            && !changes::is_replaced_by(earlier, name, plan, only)
             && result.is_some_and(|it| {
                 earlier.accepts(name, &it.input)
                     && !(plan.submissions.contains(name) && plan.accepts(name, &it.input))

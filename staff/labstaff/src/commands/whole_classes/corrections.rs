@@ -210,3 +210,26 @@ fn a_new_table_names_the_rows_that_it_removes() {
         ]
     );
 }
+
+#[test]
+fn an_adjustment_needs_a_review_once_its_work_has_changed() {
+    let course = course();
+    course.grade(TESTS).unwrap();
+    let needs_review = || course.export("csv", "").unwrap().1.contains("review: betabo");
+    course.write("a.csv", "name,adjustment,reason\nBo Beta,2,typo\n");
+    grades(&course, "--adjustments @a.csv");
+    grades(&course, "--weight 2a::vote_table=3");
+    course.grade(&format!("{TESTS} --fresh")).unwrap();
+    assert!(!needs_review());
+
+    fs::remove_file(course.path("class/betabo_102_9002_raft.rs")).unwrap();
+    course.hand_in(&[("betabo_102_9003_raft.rs", b"1")]);
+    course.grade(&format!("{TESTS} --only Bo+Beta")).unwrap();
+    assert!(needs_review());
+    course.write("a.csv", "name,adjustment,reason\nAda Alpha,-1,style\nBo Beta,2,typo\n");
+    assert_eq!(grades(&course, "--adjustments @a.csv"), ["8/9", "5/9"]);
+    assert!(needs_review());
+    course.write("a.csv", "name,adjustment,reason\nBo Beta,2,another typo\n");
+    grades(&course, "--adjustments @a.csv");
+    assert!(!needs_review());
+}

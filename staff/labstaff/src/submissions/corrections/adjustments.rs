@@ -44,6 +44,13 @@ struct Matches {
     only_names: usize,
 }
 
+/// A row that changes a grade.
+pub(super) struct AppliedRow<'a> {
+    pub(super) content: Vec<String>,
+    pub(super) quote: String,
+    pub(super) report: &'a Report,
+}
+
 /// Adjustments, by the index of their rows.
 type ByRow = BTreeMap<usize, Adjustment>;
 
@@ -113,6 +120,26 @@ impl Adjustments {
             .into_iter()
             .map(|(name, (_, adjustments))| (name, adjustments.into_values().collect()))
             .collect())
+    }
+
+    pub(super) fn has_row(&self, content: &[String]) -> bool {
+        self.0.iter().any(|row| rows::content(row) == content)
+    }
+
+    pub(super) fn applied<'a>(&self, authors: &[Author], reports: &'a [Report]) -> Vec<AppliedRow<'a>> {
+        let found = match_rows(&self.0, authors).unwrap_or_default().found;
+        let mut applied = Vec::new();
+        for report in reports.iter().filter(|report| report.has_score()) {
+            let Some((_, adjustments)) = found.get(&report.name) else { continue };
+            for &row in adjustments.keys() {
+                applied.push(AppliedRow {
+                    content: rows::content(&self.0[row]),
+                    quote: rows::quote(TABLE, &self.0, row),
+                    report,
+                });
+            }
+        }
+        applied
     }
 
     /// A warning about each adjustment that no longer has its full effect, and about each unused row.

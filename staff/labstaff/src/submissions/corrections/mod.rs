@@ -4,6 +4,7 @@
 
 pub(crate) mod adjustments;
 mod applied;
+pub(crate) mod bases;
 pub(crate) mod weights;
 
 pub(crate) use self::applied::{Adjustment, Corrections};
