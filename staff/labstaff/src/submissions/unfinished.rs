@@ -2,6 +2,7 @@
 
 use lab::internal::{owning_task, task_order};
 use lab::run::grade::Grades;
+use lab::students::is_graded;
 use labgrading::{Class, Unwritten};
 use serde::{Deserialize, Serialize};
 
@@ -22,6 +23,9 @@ struct Task {
     title: String,
     /// The location of the `todo!` that this test reached. Earlier releases listed all of the stage's.
     todos: Vec<String>,
+    /// The message of that `todo!`, if it is in a file of the kit, such as a trait's default body.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    instruction: Option<String>,
 }
 
 impl Unfinished {
@@ -32,13 +36,22 @@ impl Unfinished {
             let failed =
                 judged.filter_map(|grade| Some((owning_task(&grade.test)?, &grade.test, grade.failure()?)));
             let (number, test, failure) = failed.min_by_key(|(_, test, _)| task_order(test))?;
-            let todos = Vec::from_iter(Unwritten::parse(&failure.summary).map(|todo| todo.place.into()));
+            let mut todos = Vec::new();
+            let mut instruction = None;
+            if let Some(todo) = Unwritten::parse(&failure.summary) {
+                if todo.place.split(':').next().is_some_and(is_graded) {
+                    todos.push(todo.place.into());
+                } else {
+                    instruction = Some(todo.task.into());
+                }
+            }
             Some(Task {
                 stage: test.stage().into(),
                 number,
                 test: test.id.clone(),
                 title: test.title.clone(),
                 todos,
+                instruction,
             })
         });
         Unfinished { next }
@@ -46,7 +59,7 @@ impl Unfinished {
 
     /// Tells the student where to continue.
     pub(super) fn next_task(&self, report: &Report) -> Option<String> {
-        let Task { stage, number, test, title, todos } =
+        let Task { stage, number, test, title, todos, instruction } =
             self.next.as_ref().filter(|task| !report.corrections.is_waived(&task.test))?;
         let task = format!("task {number} of {}", stage.to_uppercase());
         if report.test(test)?.class != Some(Class::NotStarted) {
@@ -54,7 +67,9 @@ impl Unfinished {
                 "The first task with a failed test is {task}. That test is {test}: {title}."
             ));
         }
-        let left = if todos.is_empty() {
+        let left = if let Some(instruction) = instruction {
+            format!(" Code is missing: {instruction}.")
+        } else if todos.is_empty() {
             String::new()
         } else {
             format!(" Code is missing at {}.", shortened(todos))
