@@ -11,7 +11,7 @@ use labgrading::Catalog;
 use super::sweep;
 use crate::stderr::{folded, say};
 use crate::submissions::corrections::adjustments::Adjustments;
-use crate::submissions::corrections::weights::WeightArgument;
+use crate::submissions::corrections::weights::{WeightArgument, describe_effect};
 use crate::submissions::overview::Book;
 use crate::submissions::plan::Plan;
 use crate::submissions::report::Report;
@@ -29,7 +29,7 @@ missing. Rerun those shards: submissions that already have results are skipped.
 
 Three options change points without regrading, in this order: --weight, --metadata and --adjustments. No verdict \
 changes. Each is stored with the results, and later runs of `collect` and `grade` keep it. For example, this waives a \
-test, which lowers everyone's maximum:
+test, which lowers everyone's maximum, and so can lower the grade of those who passed it:
   cargo lab collect OUT --weight 2b::backup=0
 
 For a sweep (`cargo lab sweep`), it prints the seeds that failed.
@@ -47,7 +47,8 @@ pub(crate) struct CollectArguments {
     /// The table of late days and attempts, as for `cargo lab grade`. It replaces any table that the shards used.
     #[arg(long, value_name = "FILE")]
     metadata: Option<PathBuf>,
-    /// Change the points of a test: 0 waives it, and `default` undoes the change. Repeat it for more tests.
+    /// Change the points of a test: 0 waives it, `full` gives everyone its points, and `default` undoes the change.
+    /// Repeat it for more tests.
     #[arg(long = "weight", value_name = "ID=POINTS")]
     weights: Vec<WeightArgument>,
     /// A CSV file with the columns name, adjustment (whole points, such as 3 or -2) and reason. Students see their
@@ -106,8 +107,12 @@ pub(super) fn combine(
         results::prepare(out, false)?;
         plan.write(out)?;
     }
+    let before = reports.clone();
     let kit = Kit::find().ok();
     results::conclude(out, plan, &scoring, &Book::open(catalog, kit.as_ref().map(Kit::root)), &mut reports)?;
+    if !weights.is_empty() {
+        say(&describe_effect(&before, &reports));
+    }
     Ok(reports)
 }
 

@@ -33,7 +33,7 @@ pub(super) fn note(submission: &Submission, outcome: &SubmissionOutcome) -> Stri
                     Some(NotBuilt { lab, errors }) => {
                         format!("lab {lab} was not built: {}", first_error(errors))
                     }
-                    None => failures(grades),
+                    None => count_failures(grades.0.iter().filter_map(Grade::class).collect()),
                 },
             };
             if let Some(file) = changed {
@@ -52,9 +52,8 @@ pub(super) fn note(submission: &Submission, outcome: &SubmissionOutcome) -> Stri
 }
 
 /// The number of failed tests in each failure class.
-fn failures(grades: &Grades) -> String {
-    let judged = grades.0.iter().filter(|grade| grade.is_judged());
-    let mut classes: Vec<Class> = judged.filter_map(Grade::class).collect();
+pub(super) fn count_failures(mut classes: Vec<Class>) -> String {
+    classes.retain(|&class| class != Class::NotJudged);
     classes.sort();
     let of_class = |some: &[Class]| format!("{} {}", some.len(), some[0]);
     classes.chunk_by(|a, b| a == b).map(of_class).collect::<Vec<_>>().join(", ")

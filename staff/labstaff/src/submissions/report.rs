@@ -137,6 +137,11 @@ pub(super) struct Penalty {
     pub(super) percent: u32,
 }
 
+/// The whole points that a penalty takes from those `earned`.
+pub(crate) fn penalty(earned: u32, percent: u32) -> u32 {
+    earned * percent / 100
+}
+
 impl Score {
     pub(super) fn stage(&self) -> &str {
         self.id.split("::").next().unwrap_or_default()
@@ -287,7 +292,7 @@ impl Report {
     fn adjusted(&self) -> Option<i64> {
         let adjustments = self.corrections.adjustments.iter().map(|adjustment| i64::from(adjustment.points));
         self.earned()
-            .map(|points| i64::from(points - points * self.percent_off / 100) + adjustments.sum::<i64>())
+            .map(|points| i64::from(points - penalty(points, self.percent_off)) + adjustments.sum::<i64>())
     }
 
     /// How far the adjustments lead above the maximum or, if negative, below zero.
@@ -361,10 +366,10 @@ impl Report {
     /// The note and the ignored files, for display after the status.
     fn remarks(&self) -> String {
         let corrections = self.corrections.describe();
-        let notes: Vec<&str> = [&*self.note, &*self.taken_off, &corrections]
-            .into_iter()
-            .filter(|note| !note.is_empty())
-            .collect();
+        let failures = self.tests.iter().filter_map(|test| Some((&*test.id, test.class?)));
+        let note = self.corrections.shown_note(&self.note, failures);
+        let notes: Vec<&str> =
+            [&*note, &*self.taken_off, &corrections].into_iter().filter(|note| !note.is_empty()).collect();
         let mut remarks = if notes.is_empty() { String::new() } else { format!(": {}", notes.join("; ")) };
         if let Some(said) = self.not_judged.describe() {
             remarks.push_str(&format!("; {said}"));

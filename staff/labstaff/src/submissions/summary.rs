@@ -47,7 +47,11 @@ pub(crate) fn show(catalog: &Catalog, reports: &[Report], out: &Path) {
         }
         let total = out_of(report.points, report.max_points);
         let word = match report.status {
-            Status::Graded if report.points == Some(report.max_points) => painted(GOOD, "passed"),
+            Status::Graded
+                if report.points == Some(report.max_points) && report.earned() == report.points =>
+            {
+                painted(GOOD, "passed")
+            }
             Status::Graded => painted(DULL, "graded"),
             other => painted(BAD, other.describe()),
         };

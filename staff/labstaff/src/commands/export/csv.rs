@@ -5,12 +5,14 @@ use std::collections::BTreeSet;
 use super::input::Graded;
 use crate::roster::csv::line;
 
-pub(super) fn csv(class: &[Graded]) -> String {
+/// With `has_corrections`, two more columns follow the usual ones.
+pub(super) fn csv(class: &[Graded], has_corrections: bool) -> String {
     let stages: BTreeSet<&str> =
         class.iter().flat_map(|graded| &graded.stages).map(|stage| &*stage.id).collect();
     let heading =
         ["name", "status", "points", "max_points"].into_iter().chain(stages.iter().copied()).chain(["note"]);
-    let mut text = line(heading.map(Into::into));
+    let more: &[&str] = if has_corrections { &["penalty", "adjustment"] } else { &[] };
+    let mut text = line(heading.chain(more.iter().copied()).map(Into::into));
     for graded in class {
         let points = |points: Option<u32>| {
             graded.score().and(points).map(|points| points.to_string()).unwrap_or_default()
@@ -24,9 +26,16 @@ pub(super) fn csv(class: &[Graded]) -> String {
             graded.score().map(|score| score.to_string()).unwrap_or_default(),
             graded.full_points().to_string(),
         ];
-        text += &line(
-            first.into_iter().chain(stages.iter().map(of_stage)).chain([escape_formula(&graded.remark())]),
-        );
+        let mut cells = Vec::from(first);
+        cells.extend(stages.iter().map(of_stage));
+        cells.push(escape_formula(&graded.remark()));
+        if has_corrections {
+            cells.extend(match graded.penalty_and_adjustment() {
+                Some((penalty, adjustment)) => [penalty.to_string(), adjustment.to_string()],
+                None => Default::default(),
+            });
+        }
+        text += &line(cells);
     }
     text
 }
@@ -48,7 +57,7 @@ mod tests {
     #[test]
     fn students_put_no_formula_into_the_table() {
         assert_eq!(
-            csv(&examples()),
+            csv(&examples(), false),
             "name,status,points,max_points,2a,note\nann,graded,3,5,3,1 safety\nbob,does-not-compile,0,5,0,\"'=error: expected \
              `;`, found `}`\"\n"
         );

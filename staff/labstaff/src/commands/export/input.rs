@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 use crate::stderr::folded;
 use crate::submissions::corrections::Corrections;
 use crate::submissions::plan::Plan;
-use crate::submissions::report::{Left, scale};
+use crate::submissions::report::{Left, penalty, scale};
 use crate::submissions::results;
 
 /// The results of a submission, as written by `cargo lab grade`.
@@ -25,6 +25,8 @@ pub(super) struct Graded {
     /// The reason for a deduction; empty if there was none.
     #[serde(default)]
     taken_off: String,
+    #[serde(default)]
+    percent_off: u32,
     #[serde(default)]
     pub(super) corrections: Corrections,
     /// Whose earlier labs the tests ran on.
@@ -86,7 +88,7 @@ pub(super) fn read_all(out: &Path, plan: &Plan, name: Option<&str>) -> Result<Ve
         let has_file = plan.assignment.is_none() && out.join(format!("{name}.json")).is_file();
         let name =
             &if has_file || plan.submissions.is_empty() { name.into() } else { plan.find_submission(name)? };
-        let graded: Graded = read(out, name)?;
+        let graded = Graded::read(out, name)?;
         if !plan.accepts(name, &graded.input) {
             let why = format!("the result of {name} is for other files or other tests; grade it again");
             return Err(Error::Usage(folded(&why)));
@@ -95,7 +97,7 @@ pub(super) fn read_all(out: &Path, plan: &Plan, name: Option<&str>) -> Result<Ve
     }
     results::read_all(out, plan).map_err(|missing| Error::Usage(missing.to_string()))?;
     let summary: Summary = read(out, "grades")?;
-    summary.submissions.iter().map(|submission| read(out, &submission.name)).collect()
+    summary.submissions.iter().map(|submission| Graded::read(out, &submission.name)).collect()
 }
 
 fn read<T: DeserializeOwned>(out: &Path, name: &str) -> Result<T, Error> {
@@ -112,6 +114,28 @@ fn read<T: DeserializeOwned>(out: &Path, name: &str) -> Result<T, Error> {
 }
 
 impl Graded {
+    /// Reads a result. A waived test then counts as passed, because most formats have no third verdict.
+    fn read(out: &Path, name: &str) -> Result<Graded, Error> {
+        let mut graded: Graded = read(out, name)?;
+        let failures = graded.tests.iter().filter_map(|test| Some((&*test.id, test.class?)));
+        graded.note = graded.corrections.shown_note(&graded.note, failures);
+        for test in &mut graded.tests {
+            if graded.corrections.is_waived(&test.id) {
+                test.passed = true;
+                test.report = Some("Waived by the course staff.".into());
+            }
+        }
+        Ok(graded)
+    }
+
+    /// The points that penalties have taken, and those that adjustments have added, before any scaling.
+    pub(super) fn penalty_and_adjustment(&self) -> Option<(u32, i64)> {
+        self.score()?;
+        let earned = self.tests.iter().filter_map(|test| test.points).sum();
+        let penalty = penalty(earned, self.percent_off);
+        Some((penalty, i64::from(self.points?) - i64::from(earned - penalty)))
+    }
+
     /// The tests that apply to the submission; none if it has no score.
     pub(super) fn judged(&self) -> impl Iterator<Item = &TestResult> {
         self.tests.iter().filter(|test| test.class != Some(Class::NotJudged) && self.score().is_some())

@@ -72,6 +72,9 @@ pub(crate) struct ExportArguments {
     /// Also write a zip archive of the students' feedback, for Canvas or Moodle.
     #[arg(long, value_name = "FILE")]
     feedback: Option<PathBuf>,
+    /// For csv: add the columns penalty and adjustment, in the points of the tests.
+    #[arg(long)]
+    corrections: bool,
     #[command(flatten)]
     gradebook: GradebookArguments,
 }
@@ -97,6 +100,9 @@ pub(crate) fn run(arguments: &ExportArguments) -> Result<(), Error> {
 
 /// The requested output, and its summary.
 pub(super) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), Error> {
+    if arguments.corrections && !matches!(arguments.format, Format::Csv) {
+        return Err(Error::Usage("--corrections adds columns only to the format csv".into()));
+    }
     let plan = Plan::read(&arguments.out)?.unwrap_or_default();
     let progress = Progress::exclusive("reading the results");
     let graded = input::read_all(&arguments.out, &plan, arguments.name.as_deref())?;
@@ -134,7 +140,7 @@ pub(super) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), E
         Format::Prairielearn => pretty(&prairielearn::results(&graded[0])),
         Format::Classroom50 => pretty(&classroom50::result(&graded[0], |name| std::env::var(name).ok())?),
         Format::Junit => junit::report(&graded).into(),
-        Format::Csv => csv::csv(&graded).into(),
+        Format::Csv => csv::csv(&graded, arguments.corrections).into(),
         Format::Canvas => {
             let filled = gradebook::filled(&arguments.gradebook, plan.clone(), &graded, &mut summary)?;
             (scaling.maximum, students) = (Some(filled.maximum), filled.students);
@@ -177,7 +183,7 @@ mod tests {
         assert_eq!(prairielearn::results(&class[0])["score"], 0.75);
         let classroom = classroom50::result(&class[0], |_| Some(String::new())).unwrap();
         assert_eq!([&classroom["score"], &classroom["max-score"]], [&json!(8), &json!(10)]);
-        assert!(csv::csv(&class).contains("\nann,graded,7.5,10,"));
+        assert!(csv::csv(&class, false).contains("\nann,graded,7.5,10,"));
         assert!(junit::report(&class).contains(r#"name="points" value="7.5/10""#));
     }
 }

@@ -6,6 +6,7 @@ use std::fs;
 use labworktree::below;
 
 use super::course::Course;
+use crate::submissions::corrections::weights::describe_effect;
 use crate::submissions::plan::Plan;
 
 /// They are worth 1, 3 and 3 points.
@@ -152,6 +153,9 @@ fn bad_input_is_named_and_changes_nothing() {
     }
     course.write("a.csv", "name,adjustment,reason\nBo Beta,1,x\nbetabo_102_9002,2,y\n");
     assert!(refusal("--adjustments @a.csv").contains("line 2 and another row both name betabo_102_9002"));
+    for name in ["2A::vote_table", "2a::vote_tables"] {
+        assert!(refusal(&format!("--weight {name}=0")).contains("did you mean 2a::vote_table?"));
+    }
     assert!(refusal("--weight 2b::backup=0").contains("no such test"));
     assert!(refusal("--weight 2a::vote_table=0 --weight 2a::vote_table=2").contains("twice"));
     assert!(
@@ -232,4 +236,38 @@ fn an_adjustment_needs_a_review_once_its_work_has_changed() {
     course.write("a.csv", "name,adjustment,reason\nBo Beta,2,another typo\n");
     grades(&course, "--adjustments @a.csv");
     assert!(!needs_review());
+}
+
+#[test]
+fn a_waived_test_is_no_failure_and_full_points_lower_no_grade() {
+    let course = course();
+    course.grade(TESTS).unwrap();
+    let original = files(&course);
+    let before = course.collect(None).unwrap();
+    let effect = |options| describe_effect(&before, &course.collect_with(options).unwrap());
+    assert!(effect("--weight 2a::vote_table=0").contains("1 of 2 grades falls"));
+    assert!(effect("--weight 2a::vote_table=full").contains("no grade falls"));
+    for (weight, grade) in [("0", "4/4"), ("full", "7/7")] {
+        assert_eq!(grades(&course, &format!("--weight 2a::re_election={weight}")), [grade; 2]);
+        assert!(!course.export("junit", "").unwrap().0.contains("<failure"));
+        assert!(!course.export("gradescope", "Bo+Beta").unwrap().0.contains("failed"));
+    }
+    grades(&course, "--weight 2a::vote_table=default --weight 2a::re_election=default");
+    assert_eq!(files(&course), original);
+}
+
+#[test]
+fn the_penalty_and_the_adjustment_are_columns_on_request() {
+    let course = course();
+    course.grade(TESTS).unwrap();
+    course.write("a.csv", "name,adjustment,reason\nBo Beta,2,appeal\nAda Alpha,-1,style\n");
+    grades(&course, "--adjustments @a.csv");
+    course.collect(Some("name,days_late\nBo Beta,99\n")).unwrap();
+    let (usual, _) = course.export("csv", "").unwrap();
+    let expected: Vec<String> = usual
+        .lines()
+        .zip([",penalty,adjustment", ",0,-1", ",4,2"])
+        .map(|(line, more)| format!("{line}{more}\n"))
+        .collect();
+    assert_eq!(course.export("csv", "--corrections").unwrap().0, expected.concat());
 }

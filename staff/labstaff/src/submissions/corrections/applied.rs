@@ -1,6 +1,9 @@
 //! The corrections as one result stores them.
 
+use labgrading::Class;
 use serde::{Deserialize, Serialize};
+
+use crate::submissions::note::count_failures;
 
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
 pub(crate) struct Adjustment {
@@ -16,6 +19,15 @@ pub(in crate::submissions) struct Reweighted {
     pub(in crate::submissions) to: u32,
     /// The points that the submission had earned out of `from`.
     pub(super) earned: u32,
+    /// True if everyone gets the points.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(in crate::submissions) is_full: bool,
+}
+
+impl Reweighted {
+    fn is_waiver(&self) -> bool {
+        self.to == 0 || self.is_full
+    }
 }
 
 /// The corrections that have been applied to one result.
@@ -31,13 +43,33 @@ impl Corrections {
         self.weights.is_empty() && self.adjustments.is_empty()
     }
 
-    pub(in crate::submissions) fn is_waived(&self, test: &str) -> bool {
-        self.weights.iter().any(|change| change.test == test && change.to == 0)
+    pub(crate) fn is_waived(&self, test: &str) -> bool {
+        self.weights.iter().any(|change| change.test == test && change.is_waiver())
+    }
+
+    /// A result's `note` as it is shown. If it begins by counting the `failures`, the waived ones are left out.
+    pub(crate) fn shown_note<'a>(
+        &self,
+        note: &str,
+        failures: impl Iterator<Item = (&'a str, Class)>,
+    ) -> String {
+        let mut all = Vec::new();
+        let mut counted = Vec::new();
+        for (test, class) in failures {
+            all.push(class);
+            if !self.is_waived(test) {
+                counted.push(class);
+            }
+        }
+        match note.strip_prefix(&count_failures(all)) {
+            Some(rest) => (count_failures(counted) + rest).trim_start_matches("; ").into(),
+            None => note.into(),
+        }
     }
 
     /// One line for tables and exports. It names no test, because some are hidden.
     pub(crate) fn describe(&self) -> String {
-        let waived = self.weights.iter().filter(|change| change.to == 0).count();
+        let waived = self.weights.iter().filter(|change| change.is_waiver()).count();
         let counts = [(waived, "waived"), (self.weights.len() - waived, "reweighted")];
         let tests = counts.into_iter().filter(|(count, _)| *count > 0);
         let tests = tests

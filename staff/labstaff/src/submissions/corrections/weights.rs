@@ -16,8 +16,15 @@ use crate::submissions::report::{Report, Score};
 #[derive(Clone, Debug)]
 pub(crate) struct WeightArgument {
     test: String,
-    /// `None` restores the original points.
-    points: Option<u32>,
+    change: Change,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Change {
+    Points(u32),
+    /// Everyone gets the test's original points.
+    Full,
+    Default,
 }
 
 impl FromStr for WeightArgument {
@@ -26,12 +33,13 @@ impl FromStr for WeightArgument {
     fn from_str(text: &str) -> Result<WeightArgument, String> {
         let (test, points) =
             text.split_once('=').ok_or("expected a test and its points, such as 2b::backup=0")?;
-        let points = match (points.trim(), points.trim().parse()) {
-            ("default", _) => None,
-            (_, Ok(points @ ..=POINTS_MAX)) => Some(points),
-            _ => return Err(format!("expected whole points from 0 to {POINTS_MAX}, or `default`")),
+        let change = match (points.trim(), points.trim().parse()) {
+            ("default", _) => Change::Default,
+            ("full", _) => Change::Full,
+            (_, Ok(points @ ..=POINTS_MAX)) => Change::Points(points),
+            _ => return Err(format!("expected whole points from 0 to {POINTS_MAX}, `full` or `default`")),
         };
-        Ok(WeightArgument { test: test.trim().into(), points })
+        Ok(WeightArgument { test: test.trim().into(), change })
     }
 }
 
@@ -45,6 +53,9 @@ struct Weight {
     points: u32,
     /// The test's points when it was graded. The result of an unjudged test does not have them.
     original: u32,
+    /// True if everyone gets the points.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_full: bool,
 }
 
 impl Weights {
@@ -54,7 +65,15 @@ impl Weights {
 
     /// The weights in command-line syntax.
     pub(crate) fn describe(&self) -> String {
-        Vec::from_iter(self.0.iter().map(|(test, weight)| format!("{test}={}", weight.points))).join(", ")
+        let mut weights = Vec::new();
+        for (test, weight) in &self.0 {
+            weights.push(if weight.is_full {
+                format!("{test}=full")
+            } else {
+                format!("{test}={}", weight.points)
+            });
+        }
+        weights.join(", ")
     }
 
     /// The weights that apply to a new run of `tests`.
@@ -76,7 +95,7 @@ impl Weights {
         catalog: &Catalog,
         reports: &[Report],
     ) -> Result<(), Error> {
-        for (index, WeightArgument { test, points }) in arguments.iter().enumerate() {
+        for (index, WeightArgument { test, change }) in arguments.iter().enumerate() {
             let refusal =
                 |why: &str| Error::Usage(folded(&format!("--weight {test}: {why}; nothing was changed")));
             if arguments[..index].iter().any(|earlier| earlier.test == *test) {
@@ -84,28 +103,39 @@ impl Weights {
             }
             let original = match self.0.remove(test) {
                 Some(weight) => weight.original,
-                None => original_points(test, catalog, reports).map_err(refusal)?,
+                None => original_points(test, catalog, reports).map_err(|why| refusal(&why))?,
             };
-            self.0.extend(points.map(|points| (test.clone(), Weight { points, original })));
+            let weight = match *change {
+                Change::Points(points) => Weight { points, original, is_full: false },
+                Change::Full => Weight { points: original, original, is_full: true },
+                Change::Default => continue,
+            };
+            self.0.insert(test.clone(), weight);
         }
         reports.iter().try_for_each(|report| self.apply(&mut report.clone()))
     }
 
     /// Replaces the weights in a report. Its grade must be recomputed afterwards.
     pub(in crate::submissions) fn apply(&self, report: &mut Report) -> Result<(), Error> {
-        for Reweighted { test, from, to, earned } in std::mem::take(&mut report.corrections.weights) {
+        for Reweighted { test, from, to, earned, .. } in std::mem::take(&mut report.corrections.weights) {
             rescore(report, &test, (to, from), earned);
         }
         let is_partial = report.policy.is_some_and(|policy| policy.credit == Credit::ShareOfSeeds)
             || report.tests.iter().any(|score| score.class.is_some() && score.points > Some(0));
-        for (test, &Weight { points: to, original }) in &self.0 {
+        for (test, &Weight { points, original, is_full }) in &self.0 {
             let score = report.test(test).filter(|score| score.is_judged());
             let (from, earned) =
                 score.map_or((original, 0), |score| (score.max_points, score.points.unwrap_or(0)));
-            if from == to {
+            let to = if is_full { from } else { points };
+            if from == to && !is_full {
                 continue;
             }
-            let points = score.map_or(Some(0), |score| credit(score, to, is_partial)).ok_or_else(|| {
+            let points = if is_full && report.has_score() {
+                Some(to)
+            } else {
+                score.map_or(Some(0), |score| credit(score, to, is_partial))
+            };
+            let points = points.ok_or_else(|| {
                 Error::Usage(folded(&format!(
                     "cannot compute the partial credit of {} for {test}: an earlier release did not record how \
                      many seeds passed. Waive the test, or grade the class again; nothing was changed",
@@ -113,7 +143,7 @@ impl Weights {
                 )))
             })?;
             rescore(report, test, (from, to), points);
-            report.corrections.weights.push(Reweighted { test: test.clone(), from, to, earned });
+            report.corrections.weights.push(Reweighted { test: test.clone(), from, to, earned, is_full });
         }
         match report.max_points {
             0 if !report.corrections.weights.is_empty() => Err(Error::Usage(folded(&format!(
@@ -127,10 +157,10 @@ impl Weights {
 }
 
 /// The points with which a test was graded.
-fn original_points(test: &str, catalog: &Catalog, reports: &[Report]) -> Result<u32, &'static str> {
+fn original_points(test: &str, catalog: &Catalog, reports: &[Report]) -> Result<u32, String> {
     let scores = Vec::from_iter(reports.iter().filter_map(|report| Some((report, report.test(test)?))));
     let judged = scores.iter().find(|(_, score)| score.is_judged());
-    let (report, score) = judged.or(scores.first()).ok_or("these results have no such test")?;
+    let (report, score) = judged.or(scores.first()).ok_or_else(|| no_such_test(test, catalog, reports))?;
     // An interrupted run may have left a weight in the result.
     let change = |id: &str| report.corrections.weights.iter().find(|change| change.test == id);
     if score.is_judged() || change(test).is_some() {
@@ -142,7 +172,39 @@ fn original_points(test: &str, catalog: &Catalog, reports: &[Report]) -> Result<
     let sum: Option<u32> = unjudged.map(|score| points(&score.id)).sum();
     points(test)
         .filter(|_| sum == Some(report.not_judged.points))
-        .ok_or("this test judged nobody, and its points are unknown")
+        .ok_or("this test judged nobody, and its points are unknown".into())
+}
+
+fn no_such_test(name: &str, catalog: &Catalog, reports: &[Report]) -> String {
+    let name = name.to_lowercase();
+    let mut similar = vec![name.clone()];
+    if let Err(unknown) = catalog.select(&[name]) {
+        similar.extend(unknown.nearest);
+    }
+    match similar.iter().find(|id| reports.iter().any(|report| report.test(id).is_some())) {
+        Some(id) => format!("these results have no such test (did you mean {id}?)"),
+        None => "these results have no such test".into(),
+    }
+}
+
+/// Says how many grades are a smaller share of their maximum `after` a change of weights.
+pub(crate) fn describe_effect(before: &[Report], after: &[Report]) -> String {
+    let mut fallen = 0;
+    for (old, new) in before.iter().zip(after) {
+        let scaled = |report: &Report, other: &Report| {
+            u64::from(report.points.unwrap_or(0)) * u64::from(other.max_points)
+        };
+        fallen += usize::from(scaled(new, old) < scaled(old, new));
+    }
+    if fallen == 0 {
+        return "note: no grade falls".into();
+    }
+    folded(&format!(
+        "note: {fallen} of {} grades {}, as a share of the maximum. To waive a test without lowering any, give everyone its \
+         points: --weight TEST=full",
+        after.len(),
+        if fallen == 1 { "falls" } else { "fall" }
+    ))
 }
 
 /// The points that a verdict earns out of `weight`; `None` if the result does not determine them.

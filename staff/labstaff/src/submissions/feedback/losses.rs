@@ -39,7 +39,7 @@ impl Loss<'_> {
     }
 }
 
-/// The losses, starting with missing work, and then in the order in which to read their reports.
+/// The losses, starting with missing work, and then in the order in which to read their reports. Waived tests come last.
 pub(in crate::submissions) fn losses<'a>(report: &'a Report, details: &'a Details) -> Vec<Loss<'a>> {
     // Earlier releases did not record the tests of a lab that was not built.
     let is_unlisted = |stage: &&Score| report.tests.iter().all(|test| test.stage() != stage.id);
@@ -65,8 +65,9 @@ pub(in crate::submissions) fn losses<'a>(report: &'a Report, details: &'a Detail
     }
     losses.sort_by_cached_key(|loss| {
         let is_among = |test: &&TestDetails| loss.tests.iter().any(|(score, _)| score.id == test.id);
-        matches!(loss.reason, Reason::Violation(_) | Reason::Failure(_))
-            .then(|| featured.iter().position(is_among).unwrap_or(usize::MAX))
+        let place = matches!(loss.reason, Reason::Violation(_) | Reason::Failure(_))
+            .then(|| featured.iter().position(is_among).unwrap_or(usize::MAX));
+        (loss.reason == Reason::Waived, place)
     });
     losses
 }

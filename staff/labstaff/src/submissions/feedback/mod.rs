@@ -65,9 +65,11 @@ pub(super) fn feedback(report: &Report, details: &Details, scaling: Scaling) -> 
     {
         blocks.push(Block::Paragraph(ON_HIDDEN_SEEDS.into()));
     }
-    if !details.regressions.is_empty() {
+    let mut regressions = details.regressions.clone();
+    regressions.retain(|test| !report.corrections.is_waived(test));
+    if !regressions.is_empty() {
         blocks.push(Block::Heading("Tests that passed last time".into()));
-        blocks.push(Block::Paragraph(details.regressions.join(", ")));
+        blocks.push(Block::Paragraph(regressions.join(", ")));
     }
     blocks.extend(details.unbuilt_lab.as_ref().map(|lab| Block::Heading(format!("Lab {lab} was not built"))));
     blocks.extend((!details.errors.is_empty()).then(|| Block::Preformatted(details.errors.clone())));
@@ -94,7 +96,11 @@ fn new_weights(report: &Report, details: &Details) -> Option<String> {
         let has_failed = details.tests.iter().any(|test| test.id == change.test && test.class.is_some());
         let stage = change.test.split("::").next().unwrap_or_default().to_uppercase();
         let test = if has_failed { change.test.clone() } else { format!("a test of {stage}") };
-        format!("{test} from {} to {}", change.from, change.to)
+        if change.is_full {
+            format!("everyone gets all {} for {test}", change.to)
+        } else {
+            format!("{test} from {} to {}", change.from, change.to)
+        }
     }));
     (!changes.is_empty()).then(|| {
         format!("The course staff changed these points for the whole class: {}.", changes.join("; "))

@@ -29,8 +29,10 @@ pub(in crate::submissions) fn transcript(report: &Report, details: &Details) -> 
     for left in &report.ignored {
         put(format_args!("ignored  {}: {}\n", left.path, left.why));
     }
-    let rows: String = details.tests.iter().filter(|test| test.passed.is_some()).map(row).collect();
-    let failures = details.tests.iter().filter_map(|test| test.report.as_ref());
+    let rows: String =
+        details.tests.iter().filter(|test| test.passed.is_some()).map(|test| row(report, test)).collect();
+    let counted = details.tests.iter().filter(|test| !report.corrections.is_waived(&test.id));
+    let failures = counted.filter_map(|test| test.report.as_ref());
     let unbuilt = details.unbuilt_lab.as_ref().map(|lab| format!("Lab {lab} was not built."));
     let parts = [&rows].into_iter().chain(failures).chain(&unbuilt).chain([&details.errors]);
     parts.filter(|part| !part.is_empty()).for_each(|part| put(format_args!("\n{}\n", part.trim_end())));
@@ -38,7 +40,7 @@ pub(in crate::submissions) fn transcript(report: &Report, details: &Details) -> 
 }
 
 /// A test's row, in the layout of `cargo lab test`.
-fn row(test: &TestDetails) -> String {
+fn row(report: &Report, test: &TestDetails) -> String {
     let points = out_of(test.points, test.max_points);
     let (word, points, detail) = match test.class {
         None => {
@@ -47,6 +49,7 @@ fn row(test: &TestDetails) -> String {
                 ranges.map(|runs| SeedRange { first: runs[0].seed, last: runs[runs.len() - 1].seed });
             ("ok", points, Vec::from_iter(ranges.map(|range| range.to_string())).join(", "))
         }
+        Some(_) if report.corrections.is_waived(&test.id) => ("waived", points, String::new()),
         Some(Class::NotStarted) => ("not started", points, String::new()),
         Some(Class::NotJudged) => ("not checked", "-".into(), "the servers use their own messages".into()),
         Some(_) => {
