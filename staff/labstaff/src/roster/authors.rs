@@ -53,7 +53,7 @@ pub(crate) fn authors(submissions: &[String], submitters: &Submitters) -> Vec<Au
 }
 
 /// Replaces the authors of the submissions in a table of names. A submission may be listed once for each member of a
-/// group, or without a student to leave it out. Returns the listed submissions that do not exist.
+/// group, or without a student to leave it out.
 ///
 /// # Errors
 ///

@@ -45,8 +45,10 @@ pub(crate) fn check_inputs<'a>(
     inputs: impl Iterator<Item = &'a Path>,
 ) -> Result<(), Error> {
     let inputs: Vec<PathBuf> = inputs.map(resolved).collect::<Result<_, _>>()?;
-    let of_class =
-        [PLAN, SUMMARY].map(|name| format!("{name}.json")).into_iter().chain([overview::PAGE.into()]);
+    let of_class = [PLAN, SUMMARY]
+        .map(|name| format!("{name}.json"))
+        .into_iter()
+        .chain([overview::PAGE.into(), overview::PROJECTOR_PAGE.into()]);
     for name in plan.submissions.iter().flat_map(|name| result_files(name)).chain(of_class) {
         let file = resolved(&out.join(&name))?;
         if let Some(input) = inputs.iter().find(|input| file.starts_with(input)) {

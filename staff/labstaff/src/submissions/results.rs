@@ -34,6 +34,7 @@ use crate::stderr::{folded, say, shortened};
 pub(crate) fn prepare(out: &Folder, new_secret: bool) -> Result<(), Error> {
     out.remove(&format!("{SUMMARY}.json"))?;
     out.remove(overview::PAGE)?;
+    out.remove(overview::PROJECTOR_PAGE)?;
     if new_secret {
         out.remove(hidden_seeds::KEPT)?;
     }
@@ -134,7 +135,9 @@ pub(crate) fn conclude(
     }
     drop(progress);
     changes::conclude(out, plan, reports)?;
-    out.write(overview::PAGE, overview.html(reports, &warnings(out.path(), plan, reports)))?;
+    let findings = [warnings(out.path(), plan, reports), copies(plan)].concat();
+    out.write(overview::PAGE, overview.html(reports, &findings))?;
+    out.write(overview::PROJECTOR_PAGE, overview.projector_html(reports))?;
     Ok(out.write(&format!("{SUMMARY}.json"), pretty(&summary(reports, plan)))?)
 }
 
@@ -151,6 +154,19 @@ pub(crate) fn warnings(out: &Path, plan: &Plan, reports: &[Report]) -> Vec<Strin
     warnings.extend(unstarted::warning(plan, out, reports));
     warnings.extend(Control::of_class(out, plan).warnings(out, reports));
     warnings
+}
+
+/// A finding on each submission that has a public answer.
+fn copies(plan: &Plan) -> Vec<String> {
+    let mut findings = Vec::new();
+    for (name, copies) in plan.assignment.iter().flat_map(|assignment| &assignment.copies) {
+        let title = format!(
+            "copy: {name} has files that equal public answers, apart from comments, attributes, layout and order:"
+        );
+        let files = copies.iter().map(|(file, answer)| format!("\n  {file} = {answer}"));
+        findings.push(folded(&title) + &files.collect::<String>());
+    }
+    findings
 }
 
 /// Prints the table of class results.
@@ -173,12 +189,8 @@ pub(crate) fn print(
     for (name, report) in plan.submissions.iter().zip(reports) {
         review::notes(plan, out, name, report).iter().for_each(|note| say(&format!("\n{note}")));
     }
-    for (name, copies) in plan.assignment.iter().flat_map(|assignment| &assignment.copies) {
-        let title = format!(
-            "copy: {name} has files that equal public answers, apart from comments, attributes, layout and order:"
-        );
-        let files = copies.iter().map(|(file, answer)| format!("\n  {file} = {answer}"));
-        say(&format!("\n{}{}", folded(&title), String::from_iter(files)));
+    for finding in copies(plan) {
+        say(&format!("\n{finding}"));
     }
     plan.notice().map(folded).into_iter().chain(warnings(out, plan, reports)).for_each(|text| say(&text));
     match reports.iter().filter(|report| report.status == Status::KitTrouble).count() {

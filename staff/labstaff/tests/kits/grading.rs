@@ -50,9 +50,16 @@ fn every_submission_gets_its_own_result() {
     let of_each = names
         .iter()
         .flat_map(|name| [format!("{name}.json"), format!("{name}.txt"), format!("{name}/index.html")]);
-    let of_all =
-        [".raftlab-files", "class-1.control", "class.html", "class.json", "grades.json", "secret.txt"]
-            .map(str::to_owned);
+    let of_all = [
+        ".raftlab-files",
+        "class-1.control",
+        "class-projector.html",
+        "class.html",
+        "class.json",
+        "grades.json",
+        "secret.txt",
+    ]
+    .map(str::to_owned);
     let mut expected: Vec<String> = of_each.chain(of_all).collect();
     expected.sort();
     assert_eq!(listing(&out), expected);

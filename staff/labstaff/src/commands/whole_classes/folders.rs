@@ -8,7 +8,8 @@ use super::course::Course;
 use crate::submissions::samples;
 
 /// The files that describe a whole class.
-const OF_CLASS: [&str; 4] = ["class-1.control", "class.html", "class.json", "grades.json"];
+const OF_CLASS: [&str; 5] =
+    ["class-1.control", "class-projector.html", "class.html", "class.json", "grades.json"];
 
 /// The paths of the files in the results folder, without the kit's list.
 fn files(course: &Course) -> Vec<String> {
@@ -65,8 +66,11 @@ fn edited_feedback_is_kept_with_or_without_the_list() {
         }
         course.collect(Some("name,days_late\nann,1\nbob,1\n")).unwrap();
         // Only the list can prove that the class's page is unedited.
-        let page = (!has_list).then_some("class.html.bak: </html>");
-        assert_eq!(backups(&course), Vec::from_iter(["ann.txt.bak: Well done."].into_iter().chain(page)));
+        let mut expected = vec!["ann.txt.bak: Well done."];
+        if !has_list {
+            expected.extend(["class-projector.html.bak: </html>", "class.html.bak: </html>"]);
+        }
+        assert_eq!(backups(&course), expected);
         assert!(!read(&course, ".raftlab-files").contains("ann-before"));
     }
 }
@@ -86,7 +90,10 @@ fn released_results_are_replaced_with_only_the_diagrams_that_they_list() {
         course.hand_in(&[("ann/raft.rs", PERFECT)]);
         course.grade("2a --fresh --metadata @late.csv").unwrap();
         let current = Vec::from_iter(files(&course).into_iter().filter(|name| !name.contains("results/bob")));
-        assert_eq!(current, [["ann.json", "ann.txt", "ann/index.html", "ann/mine.html"], OF_CLASS].concat());
+        assert_eq!(
+            current,
+            [&["ann.json", "ann.txt", "ann/index.html", "ann/mine.html"][..], &OF_CLASS].concat()
+        );
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use lab::internal::owning_task;
 use labgrading::{Catalog, Hints, Test};
@@ -14,6 +14,7 @@ pub(crate) struct Book<'a> {
     hints: Option<Hints>,
     /// The text of each page, by file name. Empty if the kit has no book, as on Gradescope.
     pages: BTreeMap<String, String>,
+    folder: Option<PathBuf>,
 }
 
 pub(super) struct Section {
@@ -25,9 +26,16 @@ pub(super) struct Section {
 impl<'a> Book<'a> {
     /// The book of the kit in `root`.
     pub(crate) fn open(catalog: &'a Catalog, root: Option<&Path>) -> Book<'a> {
-        let files = root.and_then(|root| entries(&root.join("handouts/src")).ok()).unwrap_or_default();
+        let folder = root.map(|root| root.join("handouts/src"));
+        let files = folder.as_ref().and_then(|folder| entries(folder).ok()).unwrap_or_default();
         let pages = files.iter().filter_map(|file| Some((file_name(file), fs::read_to_string(file).ok()?)));
-        Book { catalog, hints: Hints::load().ok(), pages: pages.collect() }
+        Book { catalog, hints: Hints::load().ok(), pages: pages.collect(), folder }
+    }
+
+    /// The file of a page, if the kit has it.
+    pub(super) fn file(&self, page: &str) -> Option<PathBuf> {
+        self.pages.get(page)?;
+        std::path::absolute(self.folder.as_ref()?.join(page)).ok()
     }
 
     /// The task of a checkpoint, or the chapter of any other test.
@@ -49,7 +57,11 @@ impl<'a> Book<'a> {
             rules.iter().any(|rule| Some(&**rule) == id)
         };
         let tests = || self.catalog.tests.iter();
-        let teacher = tests().filter(teaches).min_by_key(|test| !has_failed(test));
+        let mut teacher = tests().filter(teaches).min_by_key(|test| !has_failed(test));
+        // If nobody has failed where the rule is taught, the mistake is in the task whose checkpoint found it.
+        if teacher.is_some_and(|test| !has_failed(test)) {
+            teacher = tests().find(|test| test.is_checkpoint && has_failed(test)).or(teacher);
+        }
         (teacher.and_then(|test| self.of_test(test)))
             .or_else(|| self.stating(id?))
             .or_else(|| self.of_test(tests().find(|test| has_failed(test))?))

@@ -21,6 +21,9 @@ use super::report::{Report, Score};
 /// The page's file name in the results folder.
 pub(super) const PAGE: &str = "class.html";
 
+/// The file name of its view for a lecture, without names, adjustments or links to submissions.
+pub(super) const PROJECTOR_PAGE: &str = "class-projector.html";
+
 /// The verdicts of a class on one test.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct Tally {
@@ -78,10 +81,13 @@ pub(super) fn count_statuses(reports: &[Report]) -> String {
     counts.join("; ")
 }
 
+const PASSES: &str = "passes every test that counts";
+
 /// The submissions that violate one rule.
 #[derive(Default)]
 struct Violations {
     rule_id: Option<String>,
+    points_lost: u32,
     tests: BTreeSet<String>,
     examples: Vec<Example>,
 }
@@ -105,22 +111,32 @@ pub(super) struct Overview<'a> {
     rules: BTreeMap<String, Violations>,
     /// The first failure of each submission, by its [`Overview::position`], with the ID of one such test.
     first_failures: BTreeMap<(usize, u32), (String, Tally)>,
+    /// The names of all other submissions, by their outcome.
+    others: BTreeMap<&'static str, Vec<String>>,
 }
 
 impl<'a> Overview<'a> {
     pub(super) fn new(book: &'a Book<'a>, control: &'a Control) -> Overview<'a> {
         let (titles, rules, first_failures) = Default::default();
-        Overview { book, suspect: control.failed_tests(), titles, rules, first_failures }
+        Overview {
+            book,
+            suspect: control.failed_tests(),
+            titles,
+            rules,
+            first_failures,
+            others: BTreeMap::new(),
+        }
     }
 
     pub(super) fn add(&mut self, name: &str, report: &Report, details: &Details) {
-        if !report.has_score() {
-            return;
+        if report.status != Status::Graded {
+            return self.others.entry(report.status.describe()).or_default().push(name.into());
         }
         for test in details.tests.iter().filter(|test| !test.title.is_empty()) {
             self.titles.entry(test.id.clone()).or_insert_with(|| test.title.clone());
         }
         let mut losses = losses(report, details);
+        let is_built = losses.iter().all(|loss| loss.reason != Reason::NotRun);
         for loss in &mut losses {
             let is_verdict = !matches!(loss.reason, Reason::NotRun | Reason::Waived);
             loss.tests.retain(|(score, _)| is_verdict && !self.suspect.contains(&*score.id));
@@ -130,7 +146,10 @@ impl<'a> Overview<'a> {
             let test = self.book.catalog.test(&score.id);
             (self.position(score).0, test.map_or((u32::MAX, false), task_order))
         };
-        let Some(first) = failures.min_by_key(order) else { return };
+        let Some(first) = failures.min_by_key(order) else {
+            let outcome = if is_built { PASSES } else { "a later lab does not compile" };
+            return self.others.entry(outcome).or_default().push(name.into());
+        };
         let position = self.position(first);
         self.first_failures
             .entry(position)
@@ -144,6 +163,7 @@ impl<'a> Overview<'a> {
             });
             violations.rule_id =
                 violations.rule_id.take().or_else(|| tests().find_map(|test| test.rule_id.clone()));
+            violations.points_lost += loss.points();
             violations.tests.extend(tests().map(|test| test.id.clone()));
             violations.examples.push(Example {
                 submission: name.into(),

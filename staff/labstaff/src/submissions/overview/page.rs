@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use super::book::Section;
-use super::{Example, Overview, Tally, Violations, count_statuses, tallies};
+use super::{Example, Overview, PASSES, PROJECTOR_PAGE, Tally, Violations, count_statuses, tallies};
 use crate::submissions::feedback::{FEEDBACK, escape, html_page, short_name};
 use crate::submissions::report::Report;
 
@@ -17,64 +17,111 @@ const FAILED: &str = r#"<th class="count"><i class="key failed"></i>failed"#;
 const UNFINISHED: &str =
     r#"<th class="count" style="width: 6.4rem"><i class="key unfinished"></i>unfinished"#;
 
+#[derive(Clone, Copy, PartialEq)]
+enum View {
+    Staff,
+    Projector,
+}
+
 pub(in crate::submissions) fn is_page(content: &[u8]) -> bool {
     String::from_utf8_lossy(&content[..content.len().min(1024)]).contains(&format!("<title>{TITLE}</title>"))
 }
 
 impl Overview<'_> {
     pub(in crate::submissions) fn html(&self, reports: &[Report], warnings: &[String]) -> String {
-        let mut body =
-            format!("<p>{}. This page names students and hidden tests.</p>\n", count_statuses(reports));
+        let mut body = format!(
+            "<p>{}. This page names students and hidden tests. For a lecture, use <a href=\"{PROJECTOR_PAGE}\">the view without \
+             them</a>.</p>\n",
+            count_statuses(reports)
+        );
         body.extend(warnings.iter().map(|warning| format!("<pre>{}</pre>\n", escape(warning))));
-        body.extend([distribution(reports), self.progress(), self.violated_rules(), self.tests(reports)]);
+        body.extend([
+            distribution(reports),
+            adjustments(reports),
+            self.progress(View::Staff),
+            self.violated_rules(View::Staff),
+            self.tests(reports),
+        ]);
         html_page(TITLE, include_str!("style.css"), &body)
     }
 
-    fn progress(&self) -> String {
-        let Some(most) = self.first_failures.values().map(|(_, tally)| tally.total()).max() else {
-            return String::new();
-        };
-        let rows = self.first_failures.values().map(|(id, tally)| {
+    pub(in crate::submissions) fn projector_html(&self, reports: &[Report]) -> String {
+        let parts =
+            [self.progress(View::Projector), self.violated_rules(View::Projector), distribution(reports)];
+        html_page("Class overview", include_str!("style.css"), &parts.concat())
+    }
+
+    fn progress(&self, view: View) -> String {
+        let totals = self.first_failures.values().map(|(_, tally)| tally.total());
+        let most = totals.chain(self.others.values().map(Vec::len)).max().unwrap_or(0);
+        let mut rows = Vec::new();
+        for (id, tally) in self.first_failures.values() {
             let checkpoint = self.book.catalog.test(id).filter(|test| test.task.is_some());
-            let title = checkpoint.and_then(|test| self.book.of_test(test)).map_or_else(
-                || format!("{}, end-to-end tests", id.split("::").next().unwrap_or_default().to_uppercase()),
-                |section| section.title,
-            );
-            format!(
-                "<td>{}{}<td>{}",
-                with_code(&title),
-                counts([tally.failed, tally.unfinished]),
-                bar(*tally, most)
-            )
-        });
+            let title = match checkpoint.and_then(|test| self.book.of_test(test)) {
+                Some(section) => self.link(&section),
+                None => format!(
+                    "{}, end-to-end tests",
+                    escape(&id.split("::").next().unwrap_or_default().to_uppercase())
+                ),
+            };
+            let counts = counts([tally.total(), tally.failed, tally.unfinished]);
+            rows.push(format!("<td>{title}{counts}<td>{}", bar(*tally, most)));
+        }
+        for (&outcome, names) in &self.others {
+            let mut title = outcome.to_owned();
+            let mut tally = Tally::default();
+            if outcome == PASSES {
+                tally.passed = names.len();
+            } else if view == View::Staff {
+                let links: Vec<String> = names.iter().map(|name| feedback_link(name, "")).collect();
+                title += &format!("<small>{}</small>", links.join(", "));
+            }
+            rows.push(format!("<td>{title}{}<td><td><td>{}", counts([names.len()]), bar(tally, most)));
+        }
         format!(
             "<h2>Where students first fail</h2>\n<p>Each submission counts once, at its first task with a test that \
              does not pass. “Unfinished” means that the test reached a <code>todo!</code>.</p>\n{}",
-            table(&format!("<th>task{FAILED}{UNFINISHED}<th class=\"medium\">"), rows)
+            table(
+                &format!("<th>task<th class=\"count\">total{FAILED}{UNFINISHED}<th class=\"medium\">"),
+                rows.into_iter()
+            )
         )
     }
 
-    fn violated_rules(&self) -> String {
+    /// The title of a section, as a link to its page in the grader's copy of the kit.
+    fn link(&self, section: &Section) -> String {
+        let title = with_code(&section.title);
+        let Some(file) = self.book.file(&section.page) else { return title };
+        let path = file.to_string_lossy();
+        let parts: Vec<String> =
+            path.split(std::path::is_separator).filter(|part| !part.is_empty()).map(url_encoded).collect();
+        format!("<a href=\"file:///{}\">{title}</a>", parts.join("/").replace("%3A", ":"))
+    }
+
+    fn violated_rules(&self, view: View) -> String {
         let firsts = |rule: &Violations| rule.examples.iter().filter(|example| example.is_first).count();
-        let mut rules = Vec::from_iter(&self.rules);
-        rules.sort_by_key(|(_, rule)| Reverse((rule.examples.len(), firsts(rule))));
+        let mut rules: Vec<_> = self.rules.iter().collect();
+        rules.sort_by_key(|(_, rule)| Reverse((rule.points_lost, rule.examples.len(), firsts(rule))));
         let row = |&(text, rule): &(&String, &Violations)| {
-            let section = self.book.of_rule(rule.rule_id.as_deref(), |test| rule.tests.contains(&test.id));
-            let section = section.map(|Section { title, page }| {
-                format!("{}<small>{}</small>", with_code(&title), escape(&page))
-            });
-            let counts = counts([rule.examples.len(), firsts(rule)]);
-            format!(
-                "<td>{}{counts}<td>{}<td>{}",
-                with_code(text),
-                section.unwrap_or_default(),
-                examples(rule)
-            )
+            let counts = counts([rule.points_lost as usize, rule.examples.len(), firsts(rule)]);
+            let mut row = format!("<td>{}{counts}<td>", with_code(text));
+            if let Some(section) =
+                self.book.of_rule(rule.rule_id.as_deref(), |test| rule.tests.contains(&test.id))
+            {
+                row += &format!("{}<small>{}</small>", self.link(&section), escape(&section.page));
+            }
+            if view == View::Staff {
+                row += &format!("<td>{}", examples(rule));
+            }
+            row
         };
-        let titles = r#"<th>rule<th class="count">violated by<th class="count">as first failure<th class="medium">in the book<th class="medium">examples"#;
+        let examples = if view == View::Staff { r#"<th class="medium">examples"# } else { "" };
+        let titles = &format!(
+            r#"<th>rule<th class="count">points lost<th class="count">violated by<th class="count">as first failure<th class="medium">in the book{examples}"#
+        );
         let (most, others) = rules.split_at(rules.len().min(RULES_SHOWN));
         let mut html = String::from(
-            "<h2>Most violated rules</h2>\n<p>One bug often violates several rules, so look at the first failures too. \
+            "<h2>Rules that cost the most points</h2>\n<p>One bug often violates several rules, so look at the first failures too. \
              Unfinished work, waived tests and tests that the reference fails are not counted.</p>\n",
         );
         html += &if most.is_empty() {
@@ -160,10 +207,36 @@ fn examples(rule: &Violations) -> String {
             let diagram = diagram
                 .as_ref()
                 .map(|file| format!(" (<a href=\"{folder}/{}\">diagram</a>)", url_encoded(file)));
-            let name = escape(&short_name(submission));
-            format!("<a href=\"{folder}/{FEEDBACK}#{section}\">{name}</a>{}", diagram.unwrap_or_default())
+            feedback_link(submission, &format!("#{section}")) + &diagram.unwrap_or_default()
         });
     Vec::from_iter(links).join("<br>")
+}
+
+fn feedback_link(submission: &str, anchor: &str) -> String {
+    format!(
+        "<a href=\"{}/{FEEDBACK}{anchor}\">{}</a>",
+        url_encoded(submission),
+        escape(&short_name(submission))
+    )
+}
+
+fn adjustments(reports: &[Report]) -> String {
+    let mut rows = Vec::new();
+    for report in reports {
+        for adjustment in &report.corrections.adjustments {
+            let link = feedback_link(&report.name, "");
+            rows.push(format!(
+                "<td>{link}<td class=\"count\">{:+}<td>{}",
+                adjustment.points,
+                escape(&adjustment.reason)
+            ));
+        }
+    }
+    if rows.is_empty() {
+        return String::new();
+    }
+    let titles = r#"<th class="medium">submission<th class="count">points<th>reason"#;
+    format!("<h2>Adjustments</h2>\n{}", table(titles, rows.into_iter()))
 }
 
 fn url_encoded(name: &str) -> String {
