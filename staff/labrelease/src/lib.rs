@@ -41,8 +41,7 @@ pub fn check(files: &Files) -> Result<(), Error> {
         }
         if let Some(function) = skeleton::first_written(path, &String::from_utf8_lossy(content)) {
             return Err(Error::Usage(format!(
-                "{path} may contain answers, because `{function}` has no `todo!`\nRestore that file, or add \
-                 --as-it-is if students are to start with it.\nnothing was written"
+                "{path} may contain answers, because `{function}` has no `todo!`\nRestore that file.\nnothing was written"
             )));
         }
     }

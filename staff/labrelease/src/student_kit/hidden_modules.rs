@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
+use super::marks::omitted_lines;
 use super::modules::{Reference, Source, submodule_folder};
-use super::{CATALOG, Files, Untracked};
+use super::untracked::has_name;
+use super::{CATALOG, Files, HiddenCode, Untracked};
 
 /// Removes them from `files`, the student versions of `originals`, and lists them in `findings`.
 pub(super) fn remove(root: &Path, files: &mut Files, originals: &Files, findings: &mut Untracked) {
@@ -28,7 +30,10 @@ pub(super) fn remove(root: &Path, files: &mut Files, originals: &Files, findings
         match target {
             // A course may have deleted the reference solution.
             None if text.contains("../staff/") => {}
-            None => findings.unresolved.push(format!("{path}:{line}: {text}")),
+            None => {
+                findings.unresolved.push(format!("{path}:{line}: {text}"));
+                findings.unresolved_code.push(HiddenCode { path, line, text });
+            }
             Some(source) if used.insert(source.clone()) => {
                 let code =
                     originals.get(&source.path).cloned().or_else(|| fs::read(root.join(&source.path)).ok());
@@ -48,19 +53,51 @@ pub(super) fn remove(root: &Path, files: &mut Files, originals: &Files, findings
         let targets = source.references(&files[&source.path], &exists).into_iter().filter_map(|it| it.target);
         released.extend(targets.filter(|target| hidden.remove(&target.path)));
     }
+    for (path, released) in sources() {
+        if hidden.contains(path) || originals[path] != *released {
+            findings.hidden_code.extend(hidden_code(path, &originals[path], hidden.contains(path)));
+        }
+    }
     files.retain(|path, _| !hidden.contains(path));
     findings.hidden = Vec::from_iter(hidden);
     findings.unresolved.sort();
+}
+
+/// The marked lines of a file, or all of them if it `is_hidden` itself.
+fn hidden_code(path: &str, content: &[u8], is_hidden: bool) -> Vec<HiddenCode> {
+    let text = String::from_utf8_lossy(content);
+    let mut lines = if is_hidden { (1..).zip(text.lines()).collect() } else { omitted_lines(&text) };
+    lines.retain(|(_, text)| !text.trim_start().starts_with("//"));
+    lines
+        .into_iter()
+        .map(|(line, text)| HiddenCode { path: path.into(), line, text: text.trim().into() })
+        .collect()
 }
 
 /// True for a file that Cargo, the tools or the book need, whichever code includes it.
 fn is_read_otherwise(path: &str, files: &Files) -> bool {
     let is_in_book = |path: &str| path.starts_with("handouts/");
     let mut pages = files.iter().filter(|(page, _)| is_in_book(page) && page.ends_with(".md"));
-    [CATALOG, "handouts/hints.toml", "Cargo.toml", "README.md"]
-        .iter()
-        .any(|name| Path::new(path).ends_with(name))
-        || (is_in_book(path) && pages.any(|(_, text)| mentions(text, path)))
+    let name = path.rsplit('/').next().unwrap_or(path);
+    [CATALOG, "handouts/hints.toml"].contains(&path)
+        || is_read_by_cargo(path, files)
+        || (is_in_book(path) && pages.any(|(_, text)| has_name(&String::from_utf8_lossy(text), name)))
+}
+
+/// True for a package's manifest, its README, or one of its crate roots.
+fn is_read_by_cargo(path: &str, files: &Files) -> bool {
+    let packages = files.iter().filter_map(|(manifest, text)| {
+        Some((path.strip_prefix(manifest.strip_suffix("Cargo.toml")?)?, text))
+    });
+    let Some((relative, manifest)) = packages.min_by_key(|(relative, _)| relative.len()) else {
+        return false;
+    };
+    match relative.split('/').collect::<Vec<_>>()[..] {
+        ["Cargo.toml" | "Cargo.lock" | "README.md" | "build.rs"] | ["src", "lib.rs" | "main.rs"] => true,
+        ["tests" | "examples" | "benches", _, "main.rs"] | ["src", "bin", _, "main.rs"] => true,
+        ["tests" | "examples" | "benches", file] | ["src", "bin", file] => file.ends_with(".rs"),
+        _ => String::from_utf8_lossy(manifest).split(['"', '\'']).any(|text| text == relative),
+    }
 }
 
 /// True if `text` contains the last component of `path`.
@@ -79,7 +116,10 @@ mod tests {
         let originals = [
             ("handouts/src/SUMMARY.md", "[Threads](threads.md)"),
             ("handouts/src/threads.md", ""),
-            ("tests/Cargo.toml", ""),
+            ("handouts/reads.md", ""),
+            ("tests/Cargo.toml", r#"test = [{ path = "b.rs" }]"#),
+            ("tests/src/lib.rs", ""),
+            ("tests/a/exam/README.md", ""),
             ("tests/a/main.rs", &main),
             ("tests/a/rules.rs", "// mod exam;"),
             ("tests/a/exam.rs", "mod part;"),
@@ -113,6 +153,10 @@ mod tests {
             ),
             (r#"#[path = "../shared.rs"] mod shared;"#, ""),
             (r#"#[doc = include_str!("../../handouts/src/threads.md")] struct A;"#, ""),
+            (r#"#[doc = include_str!("exam/README.md")] struct A;"#, "a/exam/README.md"),
+            (r#"#[doc = include_str!("../../handouts/reads.md")] struct A;"#, "handouts/reads.md"),
+            (r#"const A: [&str; 2] = [include_str!("../src/lib.rs"), include_str!("../Cargo.toml")];"#, ""),
+            (r#"const A: &str = include_str!("../b.rs");"#, ""),
             (r#"include!(concat!(env!("OUT_DIR"), "/a.rs"));"#, ""),
         ] {
             let found = hiding(code);

@@ -28,7 +28,7 @@ use self::manifest::ROOT;
 pub use self::originals::{COURSE_FILES, Files, for_students};
 use self::originals::{convert, read};
 pub use self::requested::{ALLOWED, Requested, checksum};
-pub use self::untracked::Untracked;
+pub use self::untracked::{HiddenCode, Untracked};
 
 /// The parts of a student kit other than its workspace members.
 const PARTS: [&str; 10] = [

@@ -26,6 +26,38 @@ pub struct Untracked {
     pub hidden: Vec<String>,
     /// The modules and includes in omitted code whose files were not found, each after its location.
     pub unresolved: Vec<String>,
+    /// The same references, each with its file.
+    pub unresolved_code: Vec<HiddenCode>,
+    /// Every line of Rust that students do not get, except for comments.
+    pub hidden_code: Vec<HiddenCode>,
+}
+
+/// A piece of code that students do not get.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct HiddenCode {
+    /// Its file.
+    pub path: String,
+    /// Its line in that file.
+    pub line: usize,
+    /// The code.
+    pub text: String,
+}
+
+impl HiddenCode {
+    /// True if the code contains `name`, other than as a part of a longer name.
+    pub fn names(&self, name: &str) -> bool {
+        has_name(&self.text, name)
+    }
+}
+
+/// True if `text` contains `name`, other than as a part of a longer name. On macOS and Windows, the case may differ.
+pub(super) fn has_name(text: &str, name: &str) -> bool {
+    let text = text.to_lowercase();
+    let continues = |letter: char| letter.is_alphanumeric() || "_-".contains(letter);
+    text.match_indices(&name.to_lowercase()).any(|(at, found)| {
+        !text[..at].ends_with(continues) && !text[at + found.len()..].starts_with(continues)
+    })
 }
 
 /// Removes the untracked files that are not meant for students.

@@ -362,6 +362,61 @@ fn hidden_code_with_an_unknown_file_stops_a_release() {
         "tests",
         &[("exam.rs", "// release: omit begin\ninclude!(env!(\"EXAM\"));\n// release: omit end\n")],
     );
-    expect(staffs.path(), &["release", path(folder.path())], 2, "tests/exam.rs:2");
-    expect(staffs.path(), &["release", path(folder.path()), "--as-it-is"], 0, "tests/exam.rs:2");
+    let refusal = expect(staffs.path(), &["release", path(folder.path())], 2, "tests/exam.rs:2");
+    assert!(!refusal.contains("--as-it-is"), "{refusal}");
+    expect(staffs.path(), &["release", path(&folder.path().join("a")), "--as-it-is"], 0, "tests/exam.rs:2");
+    review(staffs.path(), &refusal);
+    expect(staffs.path(), &["release", path(&folder.path().join("b"))], 0, "");
+}
+
+/// Adds the exceptions that a refusal offers to the allow list.
+fn review(staffs: &Path, refusal: &str) {
+    let file = staffs.join("staff/release-allow.txt");
+    let entries: Vec<&str> = refusal.lines().filter(|line| line.starts_with("  reviewed ")).collect();
+    fs::write(&file, read(&file) + &entries.join("\n")).expect("it can be written");
+}
+
+#[test]
+fn an_added_file_that_hidden_code_names_stops_a_release_whatever_the_layout() {
+    let staffs = small_kit();
+    let staffs = staffs.path();
+    let folder = tempfile::tempdir().expect("a folder can be created");
+    let release = ["release", path(folder.path())];
+    for command in
+        ["init", "add --all", "-c user.name=A -c user.email=a@example.org commit --message upstream"]
+    {
+        let output = std::process::Command::new("git").args(command.split(' ')).current_dir(staffs).output();
+        assert!(output.expect("Git is installed").status.success(), "{command}");
+    }
+    let load = "macro_rules! load { ($file:expr) => { include_str!($file) }; }";
+    let declare = "macro_rules! declare { ($name:ident) => { mod $name; }; }";
+    let platforms =
+        r#"#[cfg_attr(unix, path = "one.rs")] #[cfg_attr(not(unix), path = "two.rs")] mod either;"#;
+    let layouts: [(&str, &str, &str, &[&str]); 6] = [
+        ("a.rs", load, r#"const A: &str = load!("secret.txt");"#, &["secret.txt"]),
+        ("b.rs", declare, "declare!(quiz);", &["quiz/mod.rs"]),
+        ("c.rs", "#!/usr/bin/env run\nmod a;", "mod finals;", &["finals.rs"]),
+        ("d.rs", "", "mod part;", &["part.rs", "d/part.rs"]),
+        ("e.rs", "", platforms, &["one.rs", "two.rs"]),
+        ("f/lib.rs", "", "mod inner;", &["f/lib/inner.rs"]),
+    ];
+    for (file, released, hidden, secrets) in layouts {
+        let code = format!("{released}\n// release: omit begin\n{hidden}\n// release: omit end\n");
+        hand_in(staffs, "tests", &[(file, &code)]);
+        for secret in secrets {
+            hand_in(staffs, "tests", &[(secret, "// Secret.\n")]);
+        }
+    }
+    let refusal = expect(staffs, &release, 2, "tests/a.rs:3 names tests/secret.txt");
+    review(staffs, &refusal);
+    expect(staffs, &release, 0, "");
+    for secret in layouts.iter().flat_map(|layout| layout.3) {
+        let is_released = folder.path().join("tests").join(secret).exists();
+        assert_eq!(is_released, refusal.contains(&format!("names tests/{secret}")), "{secret}: {refusal}");
+    }
+
+    // Without Git, nothing says which files the course has added.
+    fs::rename(staffs.join(".git"), folder.path().join("history")).expect("it can be moved");
+    hand_in(staffs, "tests", &[("secret.txt", "Changed since its review.")]);
+    expect(staffs, &["release", path(&folder.path().join("again"))], 2, "names tests/secret.txt");
 }

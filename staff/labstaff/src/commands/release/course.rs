@@ -82,10 +82,28 @@ impl<'a> Repository<'a> {
 
     /// Says if the list of added files may be incomplete.
     pub(super) fn caveat(&self) -> Option<&'static str> {
-        self.upstream.as_ref().is_none_or(|upstream| !upstream.name.starts_with("upstream")).then_some(
+        (!self.knows_upstream()).then_some(
             "note: to list all files that your course has added, this command needs raftlab's\n  \
              repository as a remote: git remote add --fetch upstream UPSTREAM_URL",
         )
+    }
+
+    /// False if the commit that stands for upstream may already have some of the course's files.
+    pub(super) fn knows_upstream(&self) -> bool {
+        self.upstream.as_ref().is_some_and(|upstream| upstream.name.starts_with("upstream"))
+    }
+
+    /// True for a file, tracked or not, that upstream lacks.
+    pub(super) fn has_added(&self, path: &str) -> bool {
+        self.upstream.as_ref().is_some_and(|upstream| !upstream.paths.contains(path))
+            && self.root.join(path).is_file()
+    }
+
+    /// True if upstream's version of a file has this line, apart from its indentation.
+    pub(super) fn has_upstream_line(&self, path: &str, line: &str) -> bool {
+        let Some(upstream) = &self.upstream else { return false };
+        let text = git(self.root, &["show", &format!("{}:./{path}", upstream.commit)]).unwrap_or_default();
+        text.lines().any(|other| other.trim() == line)
     }
 
     fn is_edited(&self, path: &str) -> bool {

@@ -4,6 +4,7 @@ mod answers;
 mod book;
 mod contents;
 mod course;
+mod hidden_files;
 mod prebuilt;
 mod prerequisites;
 mod solutions;
@@ -233,8 +234,8 @@ fn checked_files(
     mut local: Files,
 ) -> Result<Files, Error> {
     let progress = Progress::new("checking the kit's files");
-    let skeletons = read_files(kit, as_it_is, &progress)?;
     let requested = Requested::by_course(kit.root()).map_err(unwritten)?;
+    let skeletons = read_files(kit, repository, &requested, as_it_is, &progress)?;
     let detector = answers::detector(kit, &skeletons)?;
     let mut files = skeletons.clone();
     if let Some(start) = start {
@@ -329,17 +330,20 @@ fn unwritten(why: String) -> Error {
 }
 
 /// Reads the files for students, and names those that may be there by accident.
-fn read_files(kit: &Kit, as_it_is: bool, progress: &Progress) -> Result<Files, Error> {
+fn read_files(
+    kit: &Kit,
+    repository: &Repository<'_>,
+    requested: &Requested,
+    as_it_is: bool,
+    progress: &Progress,
+) -> Result<Files, Error> {
     let (files, untracked) = student_kit::files_and_untracked(kit.root()).map_err(unwritten)?;
-    if !untracked.unresolved.is_empty() && !as_it_is {
-        return Err(Error::Usage(format!(
-            "{}Students might get them. Name each file with a plain `mod` or a literal path,\n\
-             or check the kit yourself, and add --as-it-is.\nnothing was written",
-            list("cannot tell which files this hidden code uses:", &untracked.unresolved)
-        )));
+    let warning = hidden_files::check(&files, &untracked, repository, requested, as_it_is)
+        .map_err(|why| Error::Usage(format!("{why}\nnothing was written")))?;
+    if !warning.is_empty() {
+        progress.make_room(|| say(warning.trim_end()));
     }
     for (title, paths) in [
-        ("warning: students may get the files that this hidden code uses:", untracked.unresolved),
         ("left out these untracked backups and uncompiled sources:", untracked.left_out),
         ("left out these files, which only hidden code uses:", untracked.hidden),
         ("warning: these files are not in Git, but students will get them:", untracked.included),
