@@ -90,8 +90,8 @@ pub(crate) struct ReleaseArguments {
     /// Include the reference for the labs that LAB builds on, for a course that starts at LAB.
     #[arg(long, value_name = "LAB", conflicts_with_all = ["with_reference_raft", "with_reference_kv"])]
     start_at: Option<String>,
-    /// Release the students' files as they are in this kit, even if they have answers, or if hidden code uses
-    /// files that cannot be found. Each case is named.
+    /// Release the students' files as they are in this kit, even if they have answers, or if students may
+    /// get files of hidden code. Each case is named.
     #[arg(long)]
     as_it_is: bool,
     /// Include the answers to all stages, for self-study.
