@@ -19,8 +19,7 @@ mod timeline;
 pub mod decoder;
 mod fake_servers;
 mod keys;
-#[doc(hidden)]
-pub mod model;
+mod model;
 mod races;
 mod retries;
 mod script;
@@ -36,6 +35,12 @@ mod faults;
 mod progress;
 mod transactions;
 mod workload;
+
+/// For the kit's own crates. It may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::model::ShardWorkload;
+}
 
 use std::any::Any;
 use std::cell::{Cell, RefCell, RefMut};

@@ -81,7 +81,6 @@ impl Programs<'_> {
     }
 
     /// Sleeps for this seed's part of a lease, or a little longer than a lease, while the reply to `request` is held.
-    #[doc(hidden)]
     pub fn sleep_part_of_lease(&mut self, request: &str) {
         let (part, delay) = swept_delay(self.kv.servers.context(), self.lease());
         if !self.kv.servers.world().held().is_empty() {
@@ -92,7 +91,6 @@ impl Programs<'_> {
 
     /// The reply to C0's first get in `acquire` is delayed, while C1 also tries to acquire the lock. Then the same happens to
     /// C0's swap. The lock must be free, and is left free.
-    #[doc(hidden)]
     pub fn delay_contended_acquisitions(&mut self) {
         for kind in ["Get", "Swap"] {
             // C0 may still be finishing its last release.

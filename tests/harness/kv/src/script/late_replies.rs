@@ -25,7 +25,6 @@ enum Held {
 impl ServiceScript {
     /// Checks that S0 serves no get once a new leader could have completed a write, however late its last replies arrive.
     /// `write` and `get` build the first request of a client. `is_served` is false for a rejection. S0 is left isolated.
-    #[doc(hidden)]
     pub fn sweep_late_replies<T: Clone + 'static, U: Clone + Debug + 'static, W, G>(
         &mut self,
         write: fn(u64) -> W,

@@ -19,7 +19,6 @@ const ROUND_TRIP: Duration = Duration::from_millis(15);
 
 impl Script {
     /// Makes S0 follow a new leader, which then falls silent. Returns S0's term.
-    #[doc(hidden)]
     pub fn depose(&self) -> Term {
         let term = self.get_state().0 + 10;
         self.append_entries(1, heartbeat(term, 1));
@@ -28,7 +27,6 @@ impl Script {
 
     /// Waits for a held reply, and isolates S0. Calls `begin_read` once no peer has heard from S0 for `failover`. The held
     /// replies arrive before or just after that, depending on the seed. `held` names them, for coverage.
-    #[doc(hidden)]
     pub fn read_after_failover<T>(
         &self,
         held: &str,

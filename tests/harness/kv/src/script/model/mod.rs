@@ -18,7 +18,7 @@ use labrpc::Stream;
 
 pub use self::kv::KvWorkload;
 pub use self::plan::{draw_write, limit_for};
-pub use self::run::run;
+pub use self::run::run_service_model;
 pub use self::store::Store;
 
 /// The name of a Raft group. S0 acts as the leader of one group at a time.

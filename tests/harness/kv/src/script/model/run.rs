@@ -44,7 +44,7 @@ pub(super) struct Run<'a, M: Model, W> {
 }
 
 /// Runs the model-based test on a new script, whose snapshot limit is [`plan::limit_for`] its seed.
-pub fn run<M: Model, W: Workload<M>>(script: &mut ServiceScript, workload: W) {
+pub fn run_service_model<M: Model, W: Workload<M>>(script: &mut ServiceScript, workload: W) {
     let context = script.context.clone();
     let steps = plan::draw(&workload, script.raft.random(), context.world().seed());
     script.raft.elect();
