@@ -42,10 +42,16 @@ pub(super) fn blocks(chapter: &str) -> Vec<Block> {
     blocks
 }
 
+/// The fence of a block that consists of sentences, which are translated.
+const PSEUDOCODE: &str = "```text,pseudocode";
+
 impl Block {
     /// The signature that the translated block must match: the block's kind or, for code, its text.
     pub(super) fn kind(&self) -> String {
         let text = &self.text;
+        if text.starts_with(PSEUDOCODE) {
+            return format!("pseudocode of {} lines", text.lines().count());
+        }
         if text.starts_with("```") {
             return text.clone();
         }
@@ -74,7 +80,8 @@ impl Block {
     pub(super) fn is_in_words(&self) -> bool {
         let is_key =
             self.text.ends_with('[') || self.text.starts_with(['[', ']']) && self.text.ends_with(']');
-        !is_key && !self.text.starts_with("```") && !self.text.starts_with("<!--")
+        let is_code = self.text.starts_with("```") && !self.text.starts_with(PSEUDOCODE);
+        !is_key && !is_code && !self.text.starts_with("<!--")
     }
 
     /// Its code, links and comments, sorted alphabetically. These are the same in every language.
