@@ -11,7 +11,7 @@ use serde::Deserialize;
 
 use super::activity::Activity;
 use super::recovery::Mark;
-use super::warnings::Subject;
+use super::warnings::{Span, Subject};
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::os::process_group::{self, Group};
@@ -47,19 +47,6 @@ pub struct LocatedError {
     pub text: String,
     /// The code that it points to.
     pub spans: Vec<Span>,
-}
-
-/// A range of a source file.
-#[derive(Debug, Deserialize)]
-pub struct Span {
-    /// The file's path.
-    pub file_name: String,
-    /// The offset of the first byte.
-    pub byte_start: usize,
-    /// The offset after the last byte.
-    pub byte_end: usize,
-    /// False for code that only explains the error.
-    pub is_primary: bool,
 }
 
 #[derive(Deserialize)]

@@ -3,11 +3,24 @@
 use std::fs;
 
 use labgrading::find_todos;
+use serde::Deserialize;
 
-use super::cargo::Span;
 use crate::kit::Kit;
 use crate::lint::function_at;
 use crate::students::is_students;
+
+/// A range of a source file.
+#[derive(Debug, Deserialize)]
+pub struct Span {
+    /// The file's path.
+    pub file_name: String,
+    /// The offset of the first byte.
+    pub byte_start: usize,
+    /// The offset after the last byte.
+    pub byte_end: usize,
+    /// False for code that only explains the error.
+    pub is_primary: bool,
+}
 
 /// The code that a warning is about.
 #[derive(Debug, PartialEq, Eq)]

@@ -6,7 +6,6 @@ use harness_core::{Context, Violation, node_of, rule};
 use labraft::{AppendEntriesArgs, EntryId, Index, PersistentState, Term};
 use labrpc::{Event, Leg, Observer, What};
 
-use super::{S0, Script};
 use crate::checks::entry_terms::check_entry_terms;
 
 pub(super) struct SentEntries {
@@ -17,17 +16,13 @@ pub(super) struct SentEntries {
     compacted: Cell<Index>,
 }
 
-impl Script {
-    /// States that S0's log has exactly these terms, from index 1. The previous entry of each AppendEntries must then be in
-    /// that log, or have been added by [`Script::start`]. The check ends when a peer sends a request, or S0 crashes.
-    pub fn check_previous_entries(&self, terms: &[Term]) {
-        self.sent_entries.log.replace(Some(terms.into()));
-    }
-}
-
 impl SentEntries {
     pub(super) fn new(context: &Context) -> SentEntries {
         SentEntries { context: context.clone(), log: RefCell::default(), compacted: Cell::default() }
+    }
+
+    pub(super) fn set_log(&self, terms: &[Term]) {
+        self.log.replace(Some(terms.into()));
     }
 
     pub(super) fn forget_log(&self) {
@@ -48,7 +43,7 @@ impl SentEntries {
     }
 
     fn check(&self, args: &AppendEntriesArgs) -> Result<(), Violation> {
-        check_entry_terms(S0, args)?;
+        check_entry_terms(0, args)?;
         let index = args.prev_log_index;
         let Some(log) = &*self.log.borrow() else { return Ok(()) };
         if index == 0 || index < self.compacted.get() {
@@ -73,7 +68,7 @@ impl SentEntries {
 impl Observer for SentEntries {
     fn observe(&self, event: &Event<'_>) {
         match event.what {
-            What::Sent(message) if message.from.node == node_of(S0) => {
+            What::Sent(message) if message.from.node == node_of(0) => {
                 if let Some(args) = message.body.and_then(|body| body.as_any().downcast_ref())
                     && let Err(violation) = self.check(args)
                 {
