@@ -262,6 +262,7 @@ mod tests {
         let unused = [
             "the late days of bob in line 4 match no submission",
             "the column 'remark' in the table of late days",
+            "line 1 of the table of late days: Lab 2",
         ];
         assert_eq!(read(table, &["Ann", "cal"]).unwrap(), (vec![2, 0], unused.map(String::from).into()));
         let (_, rows, _) = people_in(&Table::parse(table.as_bytes()).unwrap().rows).unwrap();

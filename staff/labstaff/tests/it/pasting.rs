@@ -14,7 +14,7 @@ const SHELLS: [(&str, &[&str]); 2] =
     [("bash", &["Linux", "macOS", "POSIX shell"]), ("powershell", &["PowerShell"])];
 
 /// The languages of blocks without commands. Any other language is a mistake, which would hide a block from this test.
-const OTHER_LANGUAGES: [&str; 5] = ["json", "rust", "rust,ignore", "text", "toml"];
+const OTHER_LANGUAGES: [&str; 6] = ["json", "rust", "rust,ignore", "text", "text,pseudocode", "toml"];
 
 /// Why a command does not mean the same in all four shells.
 fn obstacle(command: &str) -> Option<String> {

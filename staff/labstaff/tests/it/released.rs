@@ -157,9 +157,11 @@ fn corrected_results_keep_their_corrections_until_they_are_undone() {
     let folder = tempfile::tempdir().expect("a temporary folder can be created");
     copy_folder(&workspace().join("staff/released/grades-corrected"), folder.path());
     let out = path(folder.path());
-    let before = listing(folder.path());
+    let mut expected = listing(folder.path());
+    expected.push("class-projector.html".into());
+    expected.sort();
     said(&["collect", out]);
-    assert_eq!(listing(folder.path()), before, "no file needs a backup");
+    assert_eq!(listing(folder.path()), expected, "no file needs a backup");
     let corrected = "ann,graded,8,10,10,1 test waived; 1 test reweighted; adjusted by -2 (Style)";
     assert!(said(&["export", "csv", out]).contains(corrected));
 

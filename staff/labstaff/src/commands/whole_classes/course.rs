@@ -139,6 +139,14 @@ impl Grading for FakeGrader<'_> {
                 test.passed = Some(points > 0);
                 (test.points, test.class) = (Some(points), (points == 0).then_some(Class::NotStarted));
             }
+            for stage in &mut report.stages {
+                stage.points = report
+                    .tests
+                    .iter()
+                    .filter(|test| test.id.starts_with(&stage.id))
+                    .map(|test| test.points)
+                    .sum();
+            }
         }
         Ok((report, outcome))
     }

@@ -112,7 +112,11 @@ fn a_copied_answer_of_the_graded_lab_is_recorded_for_the_staff_only() {
         course.grade(stage).unwrap();
         for file in labgrading::files_under(&course.path("out")).unwrap() {
             let names_answer = fs::read_to_string(&file).unwrap().contains(answer);
-            assert_eq!(names_answer, is_noted && file.ends_with("class.json"), "{file:?}");
+            assert_eq!(
+                names_answer,
+                is_noted && (file.ends_with("class.json") || file.ends_with("class.html")),
+                "{file:?}"
+            );
         }
     }
 }
