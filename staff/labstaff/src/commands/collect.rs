@@ -100,14 +100,19 @@ pub(super) fn combine(
         }
     }
     // A shard may have run with an earlier table of late days. An older folder may have penalties, but no table.
-    let scoring =
-        Scoring::of(plan, (metadata.is_some() || plan.assignment.is_some()).then_some(catalog.policy))?;
+    let policy = (metadata.is_some() || plan.assignment.is_some()).then_some(catalog.policy);
+    let scoring = Scoring::of(plan, policy)?;
+    // The new tables apply to both sides of the comparison, so that it shows only the effect of the weights.
+    let old_weights = Scoring::of(&Plan { weights: stored.weights.clone(), ..plan.clone() }, policy)?;
+    let mut before = reports.clone();
+    for (name, report) in plan.submissions.iter().zip(&mut before) {
+        old_weights.apply(name, report)?;
+    }
     let out = &ownership::open(out)?;
     if *plan != stored {
         results::prepare(out, false)?;
         plan.write(out)?;
     }
-    let before = reports.clone();
     let kit = Kit::find().ok();
     results::conclude(out, plan, &scoring, &Book::open(catalog, kit.as_ref().map(Kit::root)), &mut reports)?;
     if !weights.is_empty() {
