@@ -339,13 +339,14 @@ pub(super) fn number_goes_along(test: Graded) {
 }
 
 /// A decommissioned or leaderless group never replies `NotHere`, so the client must move on without waiting for that
-/// reply. On even seeds, the configuration changes only after the client has been waiting for a while.
+/// reply. On half the seeds, the configuration changes only after the client has been waiting for a while.
 pub(super) fn silent_group_is_left(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.configure("1 XXXXXXXX");
         let client = store.new_client();
         store.append(&client, [0]);
-        if store.seed() % 2 == 1 {
+        // The parity of the seed already chooses how X is unavailable.
+        if matches!(store.seed() % 4, 1 | 2) {
             store.configure("2 YYYYYYYY");
             store.make_unavailable(X);
             store.append(&client, [0]);
