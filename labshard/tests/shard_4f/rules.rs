@@ -51,6 +51,11 @@ pub(super) fn decisions_move(test: Graded) {
         let mut group = GroupScript::serving(script, &[1]);
         decide(&group);
         prepare(&group);
+        // This client has both a resolved attempt and one in doubt.
+        let resolved = attempt_of(0xc5, 1);
+        group.prepare(resolved, &[get("earlier1")], &[""]);
+        group.resolve(resolved, 1, Abort);
+        group.prepare(attempt_of(0xc5, 2), &[get("later1")], &[""]);
         let content = group.give_away(1, 2);
         if group.raft.world().seed() % 2 == 1 {
             group.next_group();
@@ -59,6 +64,13 @@ pub(super) fn decisions_move(test: Graded) {
         let story = "the shard moved";
         check_decided(&group, rule::TRANSACTIONS_MOVE, story);
         check_prepared(&mut group, rule::TRANSACTIONS_MOVE, story);
+        let story = "the attempt was resolved, its client prepared the next one, and the shard moved";
+        group.check_reply(
+            &prepare_of(resolved, &[get("earlier1")]),
+            Vote::Stale,
+            rule::TRANSACTIONS_MOVE,
+            story,
+        );
     });
 }
 
