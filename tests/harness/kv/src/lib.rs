@@ -36,6 +36,7 @@ pub use self::values::{has_value, shows_values};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::script::model::{
-        FIRST_GROUP, Group, KvWorkload, Model, Store, Workload, draw_write, limit_for, run_service_model,
+        FIRST_GROUP, Group, KvWorkload, Model, SequentialClient, Store, Workload, draw_write, limit_for,
+        run_service_model,
     };
 }

@@ -1,6 +1,6 @@
 //! Lab 4's workload: clients, a controller, and in 4F coordinators. Each step sends one request for one of them.
 
-use harness_kv::internal::{FIRST_GROUP, Group, Workload, draw_write};
+use harness_kv::internal::{FIRST_GROUP, Group, SequentialClient, Workload, draw_write};
 use labrpc::Stream;
 use labshard::transactions::{LockHolderArgs, Operation};
 use labshard::{Action, ClientId, ExecuteArgs, ShardId, Write};
@@ -29,20 +29,13 @@ const INSTALLED: [ShardId; 3] = [7, MOVING[1], MOVING[0]];
 pub struct ShardWorkload {
     has_transactions: bool,
     controller: Controller,
-    clients: [Client; CLIENTS],
+    clients: [SequentialClient<Request>; CLIENTS],
     coordinators: [Coordinator; COORDINATORS],
     auditors: u64,
     fillers: u64,
 }
 
-#[derive(Default)]
-struct Client {
-    number: u64,
-    last: Option<Request>,
-    is_waiting: bool,
-}
-
-/// A step of [`ShardWorkload`]. Whoever has unfinished work continues that, instead of beginning more.
+/// A step of [`ShardWorkload`]. A client, controller or coordinator begins nothing new until it has finished.
 pub enum Step {
     Execute {
         client: usize,
@@ -78,14 +71,10 @@ impl ShardWorkload {
     }
 
     fn execute(&mut self, index: usize, key: &str, action: &Action) -> Option<Request> {
-        let client = &mut self.clients[index];
-        if !client.is_waiting {
-            let number = client.number + 1;
-            let id = ClientId(FIRST_CLIENT + index as u64);
-            let args = ExecuteArgs { key: key.into(), action: action.clone(), client: id, number };
-            *client = Client { number, last: Some(Request::Execute(args)), is_waiting: true };
-        }
-        client.last.clone()
+        let client = ClientId(FIRST_CLIENT + index as u64);
+        self.clients[index].begin(|number| {
+            Request::Execute(ExecuteArgs { key: key.into(), action: action.clone(), client, number })
+        })
     }
 }
 
@@ -197,7 +186,7 @@ impl Workload<Groups> for ShardWorkload {
     fn request(&mut self, step: &Step, current: Group, model: &Groups) -> Option<(Group, Request)> {
         let request = match step {
             Step::Execute { client, key, action } => self.execute(*client, key, action)?,
-            Step::Retry(client) => self.clients[*client].last.clone()?,
+            Step::Retry(client) => self.clients[*client].retry()?,
             Step::Audit(key, action) => {
                 self.auditors += 1;
                 let client = ClientId(FIRST_AUDITOR + self.auditors);
@@ -244,9 +233,9 @@ impl Workload<Groups> for ShardWorkload {
         for coordinator in &mut self.coordinators {
             coordinator.receive(request, reply);
         }
-        for client in &mut self.clients {
-            if client.last.as_ref() == Some(request) && *reply != Reply::NotHere {
-                client.is_waiting = false;
+        if *reply != Reply::NotHere {
+            for client in &mut self.clients {
+                client.complete(request);
             }
         }
     }

@@ -6,7 +6,7 @@ use harness_core::node_of;
 use labkv::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
 use labrpc::{Peer, Stream};
 
-use super::{FIRST_GROUP, Group, Model, Store, Workload, draw_write};
+use super::{FIRST_GROUP, Group, Model, SequentialClient, Store, Workload, draw_write};
 use crate::{get_of, put_of, swap_of};
 
 const KEYS: [&str; 3] = ["x", "y", "z"];
@@ -82,20 +82,13 @@ impl Model for Store {
     }
 }
 
-/// Clients that each run one operation at a time, with consecutive sequence numbers.
+/// The workload of 3B and 3D.
 #[derive(Default)]
 pub struct KvWorkload {
     has_swaps: bool,
-    clients: [Client; CLIENTS],
+    clients: [SequentialClient<Request>; CLIENTS],
     audits: u64,
     fillers: u64,
-}
-
-#[derive(Default)]
-struct Client {
-    number: u64,
-    last: Option<Request>,
-    is_waiting: bool,
 }
 
 /// A step of [`KvWorkload`].
@@ -127,11 +120,11 @@ impl KvWorkload {
     pub fn with_swaps() -> KvWorkload {
         KvWorkload { has_swaps: true, ..KvWorkload::default() }
     }
+}
 
-    fn begin(&mut self, index: usize, key: &str, operation: &Operation, store: &Store) {
-        let id = FIRST_CLIENT + index as u64;
-        let number = self.clients[index].number + 1;
-        let request = match operation {
+impl Operation {
+    fn request(&self, id: u64, number: u64, key: &str, store: &Store) -> Request {
+        match self {
             Operation::Get => Request::Get(get_of(id, number, key)),
             Operation::Write(write) => Request::Write(PutAppendArgs {
                 key: key.into(),
@@ -143,8 +136,7 @@ impl KvWorkload {
                 let expected = if *is_informed { store.value(key) } else { String::new() };
                 Request::Swap(swap_of(id, number, key, &expected, new))
             }
-        };
-        self.clients[index] = Client { number, last: Some(request), is_waiting: true };
+        }
     }
 }
 
@@ -180,12 +172,10 @@ impl Workload<Store> for KvWorkload {
     fn request(&mut self, step: &Step, _: Group, store: &Store) -> Option<(Group, Request)> {
         let request = match step {
             Step::Begin { client, key, operation } => {
-                if !self.clients[*client].is_waiting {
-                    self.begin(*client, key, operation, store);
-                }
-                self.clients[*client].last.clone()?
+                let id = FIRST_CLIENT + *client as u64;
+                self.clients[*client].begin(|number| operation.request(id, number, key, store))?
             }
-            Step::Retry(client) => self.clients[*client].last.clone()?,
+            Step::Retry(client) => self.clients[*client].retry()?,
             Step::Audit(key) => {
                 self.audits += 1;
                 Request::Get(get_of(AUDITOR, self.audits, key))
@@ -196,9 +186,7 @@ impl Workload<Store> for KvWorkload {
 
     fn receive(&mut self, request: &Request, _: &Reply) {
         for client in &mut self.clients {
-            if client.last.as_ref() == Some(request) {
-                client.is_waiting = false;
-            }
+            client.complete(request);
         }
     }
 

@@ -2,8 +2,9 @@
 //!
 //! A lab supplies a [`Workload`], which acts as its clients, and a [`Model`] of its contract, which judges each reply.
 //! `plan.rs` draws the steps, `run.rs` sends the requests, and `moves.rs` restarts and replaces the server. `oracle.rs` follows the
-//! model while the outcome of a request is unknown. `store.rs` models values and sessions for both labs; `kv.rs` is the rest of lab 3.
+//! model while the outcome of a request is unknown. Both labs use `client.rs` and `store.rs`; `kv.rs` is the rest of lab 3.
 
+mod client;
 mod kv;
 mod moves;
 mod oracle;
@@ -16,6 +17,7 @@ use std::fmt::Debug;
 use labkv::WrongLeader;
 use labrpc::Stream;
 
+pub use self::client::SequentialClient;
 pub use self::kv::KvWorkload;
 pub use self::plan::{draw_write, limit_for};
 pub use self::run::run_service_model;
