@@ -66,7 +66,7 @@ fn overlap_gets(script: &ServiceScript) {
     const ISOLATED: Duration = Duration::from_secs(3);
     /// Longer than a round trip.
     const MOMENT: Duration = Duration::from_millis(30);
-    [1, 2].into_iter().for_each(|peer| script.raft.hold_replies(peer));
+    script.raft.hold_all_replies();
     let first = script.send(&get_of(3, 1, "k"));
     script.raft.sleep(MOMENT);
     script.raft.lose_requests();

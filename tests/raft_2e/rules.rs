@@ -89,7 +89,7 @@ fn check_new_leader(script: &Script, committed: usize) {
         script.sleep(Duration::from_millis(40));
     }
     // It is not enough that the log has an entry of this term.
-    (1..script.servers()).for_each(|peer| script.hold_replies(peer));
+    script.hold_all_replies();
     script.start_as_leader(&command("of its own term"));
     let read = script.begin_read();
     script.sleep(Duration::from_millis(5));
@@ -122,7 +122,7 @@ pub(super) fn asks_after_the_call(test: Graded) {
 pub(super) fn old_answers(test: Graded) {
     test.with_script(3, |script| {
         lead(script);
-        (1..3).for_each(|peer| script.hold_replies(peer));
+        script.hold_all_replies();
         // The replies for this read are also held, so it fails. They must not count towards the next read.
         let first = script.begin_read();
         script.sleep(LEASES_ARE_OVER);

@@ -100,7 +100,7 @@ pub(crate) fn one_change_at_a_time(test: Graded) {
     test.with_membership_script(6, 0..6, |script| {
         let [three, four, five, six] = [3, 4, 5, 6].map(|voters| Configuration::new(0..voters));
         lead_after(script, 0);
-        (1..6).for_each(|peer| script.hold_replies(peer));
+        script.hold_all_replies();
         let first = check_accepts(script, five);
         script.start_as_leader(&command("after the change"));
         for new in [six, four] {

@@ -445,12 +445,14 @@ fn the_chosen_failure_comes_first_and_a_todo_needs_no_report() {
 fn the_heading_of_watch_shows_the_task_being_written_and_the_one_that_regressed() {
     let (catalog, mut saved) = (&sample_catalog(), SavedGrades::default());
     let written = catalog.tests_of("2b").filter(|test| test.task.is_some_and(|task| task < 6));
-    written.for_each(|test| saved.insert(catalog, test, SavedGrade::default()));
+    for test in written {
+        saved.insert(catalog, test, SavedGrade::default());
+    }
     let failing =
         ["2b::old_append_after_newer", "2b::refused_votes_keep_timer"].map(|id| catalog.test(id).unwrap());
-    failing.iter().for_each(|test| {
-        saved.insert(catalog, test, SavedGrade::violating("ONLY_CONFLICTS_GO", Evidence::Act))
-    });
+    for test in failing {
+        saved.insert(catalog, test, SavedGrade::violating("ONLY_CONFLICTS_GO", Evidence::Act));
+    }
     let draw = |focus| {
         let screen = &WatchScreen { focus, regressions: failing.into(), ..watch_screen(catalog, &saved) };
         let (saved, stage) = (&saved, screen.stage);

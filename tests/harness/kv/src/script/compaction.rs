@@ -31,7 +31,7 @@ impl ServiceScript {
         self.replace();
         self.raft.elect();
         // The entries are committed together, so that Raft has no reason to refuse any of their indexes.
-        [1, 2].into_iter().for_each(|peer| self.raft.hold_replies(peer));
+        self.raft.hold_all_replies();
         (0..WRITES).for_each(|client| _ = self.send(&write(0xe0 + client as u64, &"x".repeat(400))));
         self.raft.sleep(Duration::from_millis(50));
         self.raft.release();
