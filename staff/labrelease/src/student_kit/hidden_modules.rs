@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
+use super::internal::HiddenCode;
 use super::marks::omitted_lines;
 use super::modules::{Reference, Source, submodule_folder};
 use super::untracked::has_name;
-use super::{CATALOG, Files, HiddenCode, Untracked};
+use super::{CATALOG, Files, Untracked};
 
 /// Removes them from `files`, the student versions of `originals`, and lists them in `findings`.
 pub(super) fn remove(root: &Path, files: &mut Files, originals: &Files, findings: &mut Untracked) {

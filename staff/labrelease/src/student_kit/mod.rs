@@ -5,6 +5,8 @@
 
 mod harness_library;
 mod hidden_modules;
+#[doc(hidden)]
+pub mod internal;
 mod leaks;
 mod lockfile;
 mod manifest;
@@ -28,7 +30,7 @@ use self::manifest::ROOT;
 pub use self::originals::{COURSE_FILES, Files, for_students};
 use self::originals::{convert, read};
 pub use self::requested::{ALLOWED, Requested, checksum};
-pub use self::untracked::{HiddenCode, Untracked};
+pub use self::untracked::Untracked;
 
 /// The parts of a student kit other than its workspace members.
 const PARTS: [&str; 10] = [

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::Files;
+use super::internal::HiddenCode;
 use super::modules::Source;
 use super::version::git;
 
@@ -26,29 +27,8 @@ pub struct Untracked {
     pub hidden: Vec<String>,
     /// The modules and includes in omitted code whose files were not found, each after its location.
     pub unresolved: Vec<String>,
-    /// The same references, each with its file.
-    pub unresolved_code: Vec<HiddenCode>,
-    /// Every line of Rust that students do not get, except for comments.
-    pub hidden_code: Vec<HiddenCode>,
-}
-
-/// A piece of code that students do not get.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct HiddenCode {
-    /// Its file.
-    pub path: String,
-    /// Its line in that file.
-    pub line: usize,
-    /// The code.
-    pub text: String,
-}
-
-impl HiddenCode {
-    /// True if the code contains `name`, other than as a part of a longer name.
-    pub fn names(&self, name: &str) -> bool {
-        has_name(&self.text, name)
-    }
+    pub(super) unresolved_code: Vec<HiddenCode>,
+    pub(super) hidden_code: Vec<HiddenCode>,
 }
 
 /// True if `text` contains `name`, other than as a part of a longer name. On macOS and Windows, the case may differ.

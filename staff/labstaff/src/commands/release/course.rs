@@ -99,11 +99,11 @@ impl<'a> Repository<'a> {
             && self.root.join(path).is_file()
     }
 
-    /// True if upstream's version of a file has this line, apart from its indentation.
-    pub(super) fn has_upstream_line(&self, path: &str, line: &str) -> bool {
-        let Some(upstream) = &self.upstream else { return false };
+    /// The lines of upstream's version of a file, without their indentation.
+    pub(super) fn upstream_lines(&self, path: &str) -> BTreeSet<String> {
+        let Some(upstream) = &self.upstream else { return BTreeSet::new() };
         let text = git(self.root, &["show", &format!("{}:./{path}", upstream.commit)]).unwrap_or_default();
-        text.lines().any(|other| other.trim() == line)
+        text.lines().map(|line| line.trim().to_owned()).collect()
     }
 
     fn is_edited(&self, path: &str) -> bool {

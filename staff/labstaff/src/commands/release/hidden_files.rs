@@ -4,7 +4,8 @@
 //! stop costs one line in the allow list, and a leak cannot be undone.
 
 use labrelease::Files;
-use labrelease::student_kit::{ALLOWED, HiddenCode, Requested, Untracked, checksum};
+use labrelease::student_kit::internal::{HiddenCode, hidden_code, unresolved_code};
+use labrelease::student_kit::{ALLOWED, Requested, Untracked, checksum};
 
 use super::course::{Repository, list};
 
@@ -26,7 +27,7 @@ pub(super) fn check(
             entries.push(Requested::entry(path, checksum, remark));
         }
     };
-    for HiddenCode { path, line, text, .. } in &found.unresolved_code {
+    for HiddenCode { path, line, text, .. } in unresolved_code(found) {
         add(
             format!("{path}:{line}: cannot tell which file this is:\n    {text}"),
             path,
@@ -35,7 +36,7 @@ pub(super) fn check(
         );
     }
     for (path, content) in files {
-        if let Some(code) = naming(path, &found.hidden_code, repository) {
+        if let Some(code) = naming(path, hidden_code(found), repository) {
             add(format!("{}:{} names {path}", code.path, code.line), path, "named by hidden code", content);
         }
     }
@@ -56,10 +57,14 @@ pub(super) fn check(
 /// The course's hidden code that names a file which the course has added.
 fn naming<'a>(path: &str, hidden: &'a [HiddenCode], repository: &Repository<'_>) -> Option<&'a HiddenCode> {
     if repository.has_added(path) {
-        let stem = stem(path);
-        return hidden
-            .iter()
-            .find(|code| code.names(stem) && !repository.has_upstream_line(&code.path, &code.text));
+        let matches: Vec<&HiddenCode> = hidden.iter().filter(|code| code.names(stem(path))).collect();
+        for in_file in matches.chunk_by(|code, next| code.path == next.path) {
+            let upstream = repository.upstream_lines(&in_file[0].path);
+            if let Some(code) = in_file.iter().find(|code| !upstream.contains(&code.text)) {
+                return Some(code);
+            }
+        }
+        return None;
     }
     if repository.knows_upstream() || path.ends_with(".rs") || path.ends_with(".toml") {
         return None;
