@@ -159,7 +159,7 @@ impl Roster {
     }
 
     pub(crate) fn uses_column(&self, place: usize) -> bool {
-        self.roles[place].is_some()
+        self.roles.get(place).is_some_and(Option::is_some)
     }
 
     /// The indexes of the rows that identify a student.

@@ -1,15 +1,27 @@
 //! Accounts for the rows of a table that an instructor has written, so that none is dropped silently.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::csv::line;
+use super::matcher::Roster;
+use super::names::plain;
 
-/// What a row says, whatever the order of the columns. It is empty for a blank row.
-pub(crate) fn content(row: &[String]) -> Vec<String> {
-    let mut cells: Vec<String> =
-        row.iter().map(|cell| cell.trim().to_owned()).filter(|cell| !cell.is_empty()).collect();
-    cells.sort();
-    cells
+/// What each row with an effect says, by its index: a student, and then values. It does not depend on the order of the
+/// columns, or on how a number is written.
+pub(crate) type Contents = BTreeMap<usize, Vec<String>>;
+
+/// The beginning of a row's content: the name of its student, and all cells that identify them.
+pub(crate) fn student(people: &Roster, row: usize, cells: &[String]) -> Vec<String> {
+    let mut student = Vec::new();
+    for (place, cell) in cells.iter().enumerate() {
+        if people.uses_column(place) && !cell.trim().is_empty() {
+            student.push(plain(cell));
+        }
+    }
+    student.sort();
+    // Sorting loses the difference between a given name and a family name.
+    student.insert(0, plain(people.name(row)));
+    student
 }
 
 /// A row with its place, such as `line 3 of the adjustments: Bob B,3,Appeal`.
@@ -26,23 +38,23 @@ pub(crate) fn others(
 ) -> Vec<String> {
     let mut quotes = Vec::new();
     for (row, cells) in rows.iter().enumerate() {
-        if !is_accounted_for(row) && !content(cells).is_empty() {
+        if !is_accounted_for(row) && cells.iter().any(|cell| !cell.trim().is_empty()) {
             quotes.push(quote(table, rows, row));
         }
     }
     quotes
 }
 
-/// A line on each row of `old` that had an effect, and that `new` lacks.
-pub(crate) fn removed(
-    table: &str,
-    old: &[Vec<String>],
-    had_effect: impl Fn(usize) -> bool,
-    new: &[Vec<String>],
-) -> Vec<String> {
-    let kept: BTreeSet<Vec<String>> = new.iter().map(|row| content(row)).collect();
-    let gone = others(table, old, |row| !had_effect(row) || kept.contains(&content(&old[row])));
-    gone.iter().map(|quote| format!("removed: {quote}")).collect()
+/// A line on each of the earlier `rows` whose content is in `old`, but not in `new`.
+pub(crate) fn removed(table: &str, rows: &[Vec<String>], old: &Contents, new: &Contents) -> Vec<String> {
+    let kept: BTreeSet<&Vec<String>> = new.values().collect();
+    let mut lines = Vec::new();
+    for (&row, content) in old {
+        if !kept.contains(content) {
+            lines.push(format!("removed: {}", quote(table, rows, row)));
+        }
+    }
+    lines
 }
 
 /// A line that counts the rows which have only a known student's name, if there are any.

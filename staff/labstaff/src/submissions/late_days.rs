@@ -169,14 +169,30 @@ pub(crate) fn late_days(
     if unused.iter().any(|unused| unused.ends_with(NO_MATCH)) {
         say(&folded(ADVICE));
     }
-    let (_, before, _) = people_in(&earlier.0).unwrap_or_default();
-    let had_numbers = |row| matches!(before.get(&row), Some(Some(_)));
-    let mut lines = rows::removed("the earlier table of late days", &earlier.0, had_numbers, &late.0);
+    let mut lines = removed(&earlier.0, &late.0);
     lines.extend(rows::only_names(TABLE, only_names));
     for line in lines {
         say(&folded(&line));
     }
     Ok(late)
+}
+
+/// A line on each row with numbers that the `new` table drops or changes.
+fn removed(old: &[Vec<String>], new: &[Vec<String>]) -> Vec<String> {
+    rows::removed("the earlier table of late days", old, &contents(old), &contents(new))
+}
+
+fn contents(rows: &[Vec<String>]) -> rows::Contents {
+    let (people, numbers, _) = people_in(rows).unwrap_or_default();
+    let mut contents = rows::Contents::new();
+    for row in people.rows() {
+        if let Some(HandedIn { days_late, attempts }) = numbers[&row] {
+            let mut content = rows::student(&people, row, &rows[row]);
+            content.extend([days_late.to_string(), attempts.to_string()]);
+            contents.insert(row, content);
+        }
+    }
+    contents
 }
 
 /// The people in a table, the numbers in each row unless they are blank, and a line on each column or row that is not read.
@@ -276,6 +292,21 @@ mod tests {
         assert!(
             refused("name,days_late\nann,1\nAnn,\n").contains("ann could be ann in line 2 or Ann in line 3")
         );
+    }
+
+    #[test]
+    fn a_row_is_removed_if_its_meaning_changes() {
+        let rows = |text: &str| Table::parse(text.as_bytes()).unwrap().by_line();
+        let old = rows("first name,last name,days_late,attempts\nKim,Lee,1,2\n");
+        let resaved = rows("Attempts;Days late;Last name;First name;remark\n2;1,0;Lee;Kim;ill\n");
+        assert_eq!(removed(&old, &resaved), [""; 0]);
+        for row in ["Kim,Lee,2,1", "Lee,Kim,1,2", "Kim,Lee,,"] {
+            let new = rows(&format!("first name,last name,days_late,attempts\n{row}\n"));
+            assert_eq!(
+                removed(&old, &new),
+                ["removed: line 2 of the earlier table of late days: Kim,Lee,1,2"]
+            );
+        }
     }
 
     #[test]

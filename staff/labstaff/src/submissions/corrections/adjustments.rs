@@ -87,9 +87,8 @@ impl Adjustments {
 
     /// What to say when this table replaces an `earlier` one.
     pub(crate) fn changes(&self, earlier: &Adjustments, authors: &[Author]) -> Vec<String> {
-        let before = parse(&earlier.0).unwrap_or_default();
-        let had_effect = |row| row > before.heading && !before.blank.contains_key(&row);
-        let mut lines = rows::removed("the earlier adjustments", &earlier.0, had_effect, &self.0);
+        let mut lines =
+            rows::removed("the earlier adjustments", &earlier.0, &earlier.contents(), &self.contents());
         lines.extend(rows::only_names(TABLE, match_rows(&self.0, authors).unwrap_or_default().only_names));
         lines
     }
@@ -122,18 +121,28 @@ impl Adjustments {
             .collect())
     }
 
-    pub(super) fn has_row(&self, content: &[String]) -> bool {
-        self.0.iter().any(|row| rows::content(row) == content)
+    pub(super) fn contents(&self) -> rows::Contents {
+        let parsed = parse(&self.0).unwrap_or_default();
+        let mut contents = rows::Contents::new();
+        for (first, adjustments) in parsed.adjustments {
+            for (row, adjustment) in adjustments {
+                let mut content = rows::student(&parsed.people, first, &self.0[first]);
+                content.extend([adjustment.points.to_string(), adjustment.reason]);
+                contents.insert(row, content);
+            }
+        }
+        contents
     }
 
     pub(super) fn applied<'a>(&self, authors: &[Author], reports: &'a [Report]) -> Vec<AppliedRow<'a>> {
         let found = match_rows(&self.0, authors).unwrap_or_default().found;
+        let contents = self.contents();
         let mut applied = Vec::new();
         for report in reports.iter().filter(|report| report.has_score()) {
             let Some((_, adjustments)) = found.get(&report.name) else { continue };
             for &row in adjustments.keys() {
                 applied.push(AppliedRow {
-                    content: rows::content(&self.0[row]),
+                    content: contents[&row].clone(),
                     quote: rows::quote(TABLE, &self.0, row),
                     report,
                 });

@@ -1,5 +1,7 @@
 //! The work that each adjustment was entered for. If that changes, the adjustment still applies, but needs a review.
 
+use std::collections::BTreeSet;
+
 use labgrading::bytes_hash;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -59,9 +61,11 @@ impl Bases {
         authors: &[Author],
         reports: &[Report],
     ) {
-        self.0.retain(|basis| table.has_row(&basis.row));
+        let old: BTreeSet<Vec<String>> = earlier.contents().into_values().collect();
+        let new: BTreeSet<Vec<String>> = table.contents().into_values().collect();
+        self.0.retain(|basis| new.contains(&basis.row));
         for row in table.applied(authors, reports) {
-            if !earlier.has_row(&row.content) {
+            if !old.contains(&row.content) {
                 self.0.push(Basis::of(&row.content, row.report));
             }
         }
