@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::csv::heading;
 use super::identity::{Identity, Kind, Submitters};
 use super::names::{is_number, letters, plain};
-use super::rows::others;
 use super::systems::{self, classroom};
 
 /// The columns of a table of names.
@@ -53,21 +52,30 @@ pub(crate) fn authors(submissions: &[String], submitters: &Submitters) -> Vec<Au
 }
 
 /// Replaces the authors of the submissions in a table of names. A submission may be listed once for each member of a
-/// group, or without a student to leave it out.
+/// group, or without a student to leave it out. Returns the rows that were used, including that of the titles.
 ///
 /// # Errors
 ///
 /// If it is unclear which column is which, or if the table separates files that were graded together.
-pub(crate) fn assign(authors: &mut Vec<Author>, rows: &[Vec<String>]) -> Result<(), String> {
+pub(crate) fn assign(authors: &mut Vec<Author>, rows: &[Vec<String>]) -> Result<BTreeSet<usize>, String> {
     let submissions: BTreeSet<String> = authors.iter().map(|author| author.submission.clone()).collect();
     if columns(rows, PAIR).is_none()
         && let Some(roster) = columns(rows, CLASSROOM_50)
     {
-        identify(authors, &submissions, roster);
-        return Ok(());
+        return Ok(identify(authors, &submissions, roster));
     }
-    let (known, unknown): (Vec<_>, Vec<_>) =
-        pairs(rows, &submissions)?.into_iter().partition(|(submission, _)| submissions.contains(submission));
+    let pairs = pairs(rows, &submissions)?;
+    let mut used: BTreeSet<usize> = pairs.heading.into_iter().collect();
+    let mut known = BTreeSet::new();
+    let mut unknown = BTreeSet::new();
+    for (row, [submission, student]) in pairs.rows {
+        if submissions.contains(&submission) {
+            used.insert(row);
+            known.insert((submission, student));
+        } else {
+            unknown.insert((submission, student));
+        }
+    }
     let is_listed = |author: &Author| known.iter().any(|(submission, _)| *submission == author.submission);
     let shared = |name: &str| systems::parse(name).map(|download| download.shared);
     for Author { submission, .. } in authors.iter().filter(|author| author.is_merged && is_listed(author)) {
@@ -88,41 +96,18 @@ pub(crate) fn assign(authors: &mut Vec<Author>, rows: &[Vec<String>]) -> Result<
             is_merged: false,
         });
     }
-    Ok(())
-}
-
-/// Quotes each row of a table of names that applies to none of the `submissions`.
-pub(crate) fn unused_rows(table: &str, rows: &[Vec<String>], submissions: &[String]) -> Vec<String> {
-    let place = |titles: &[&str]| {
-        let position = |row: &[String], title: &str| row.iter().position(|cell| letters(cell) == title);
-        let heading = heading(rows, |row| titles.iter().all(|title| position(row, title).is_some()))?;
-        Some((heading, position(&rows[heading], titles[0])?))
-    };
-    let cell = |row: usize, column: usize| rows[row].get(column).map_or("", |cell| cell.trim());
-    let is_submission = |name: &str| submissions.iter().any(|submission| submission == name);
-    if let Some((heading, column)) = place(&PAIR) {
-        return others(table, rows, |row| row == heading || is_submission(cell(row, column)));
-    }
-    let Some((heading, column)) = place(&CLASSROOM_50).or_else(|| place(&GITHUB_CLASSROOM)) else {
-        return others(table, rows, |row| is_submission(cell(row, 0)));
-    };
-    let repositories: Vec<&str> = submissions.iter().map(String::as_str).collect();
-    let listed = (heading + 1..rows.len())
-        .map(|row| plain(cell(row, column)))
-        .filter(|user| !user.is_empty())
-        .collect();
-    let users: BTreeSet<String> = classroom::usernames(&repositories, &listed).into_values().collect();
-    others(table, rows, |row| row == heading || users.contains(&plain(cell(row, column))))
+    Ok(used)
 }
 
 /// Gives the author of each repository the name and the email address from Classroom 50's roster. Either may be empty.
-fn identify(authors: &mut [Author], submissions: &BTreeSet<String>, roster: Vec<[String; 4]>) {
+/// Returns the rows that were used.
+fn identify(authors: &mut [Author], submissions: &BTreeSet<String>, roster: Columns<4>) -> BTreeSet<usize> {
     let mut students: BTreeMap<String, Identity> = BTreeMap::new();
-    for [user, given, family, email] in roster {
-        let ids = [(Kind::GitHub, &*user), (Kind::Email, &*email)];
+    for (_, [user, given, family, email]) in &roster.rows {
+        let ids = [(Kind::GitHub, user.as_str()), (Kind::Email, email.as_str())];
         let identity = Identity::new(format!("{given} {family}").trim(), &ids);
         // A username with conflicting rows identifies nobody.
-        let known = students.entry(plain(&user)).or_insert_with(|| identity.clone());
+        let known = students.entry(plain(user)).or_insert_with(|| identity.clone());
         if *known != identity {
             *known = Identity::default();
         }
@@ -134,39 +119,74 @@ fn identify(authors: &mut [Author], submissions: &BTreeSet<String>, roster: Vec<
             author.identity = students[user].clone();
         }
     }
+    let owners: BTreeSet<String> = users.into_values().collect();
+    let mut used: BTreeSet<usize> = roster.heading.into_iter().collect();
+    for (row, [user, ..]) in &roster.rows {
+        let user = plain(user);
+        if owners.contains(&user) && students[&user] != Identity::default() {
+            used.insert(*row);
+        }
+    }
+    used
 }
 
-/// The cells below these titles, row by row; `None` if a title is missing.
-fn columns<const N: usize>(rows: &[Vec<String>], titles: [&str; N]) -> Option<Vec<[String; N]>> {
+/// Some columns of a table.
+struct Columns<const N: usize> {
+    /// The index of the row with the titles, if there is one.
+    heading: Option<usize>,
+    /// The index and the cells of each row below it.
+    rows: Vec<(usize, [String; N])>,
+}
+
+/// The columns with these titles; `None` if a title is missing.
+fn columns<const N: usize>(rows: &[Vec<String>], titles: [&str; N]) -> Option<Columns<N>> {
     let places = |row: &[String]| titles.map(|title| row.iter().position(|cell| letters(cell) == title));
     let heading = heading(rows, |row| !places(row).contains(&None))?;
-    let places = places(&rows[heading]).map(Option::unwrap_or_default);
-    Some(rows[heading + 1..].iter().map(|row| cells(row, places)).collect())
+    Some(columns_at(rows, Some(heading), places(&rows[heading]).map(Option::unwrap_or_default)))
 }
 
-fn cells<const N: usize>(row: &[String], places: [usize; N]) -> [String; N] {
-    places.map(|place| row.get(place).map_or("", |cell| cell.trim()).to_owned())
+fn columns_at<const N: usize>(
+    rows: &[Vec<String>],
+    heading: Option<usize>,
+    places: [usize; N],
+) -> Columns<N> {
+    let mut columns = Columns { heading, rows: Vec::new() };
+    for (row, cells) in rows.iter().enumerate().skip(heading.map_or(0, |heading| heading + 1)) {
+        if !cells.is_empty() {
+            columns
+                .rows
+                .push((row, places.map(|place| cells.get(place).map_or("", |cell| cell.trim()).to_owned())));
+        }
+    }
+    columns
 }
 
 /// The pairs of submission and student in a table of names.
-fn pairs(rows: &[Vec<String>], submissions: &BTreeSet<String>) -> Result<BTreeSet<(String, String)>, String> {
+fn pairs(rows: &[Vec<String>], submissions: &BTreeSet<String>) -> Result<Columns<2>, String> {
     if let Some(pairs) = columns(rows, PAIR) {
-        return Ok(pairs.into_iter().map(Into::into).collect());
+        return Ok(pairs);
     }
     if let Some(roster) = columns(rows, GITHUB_CLASSROOM) {
-        let linked = roster.into_iter().filter(|[user, student]| !user.is_empty() && !student.is_empty());
-        let students: BTreeMap<String, String> =
-            linked.map(|[user, student]| (plain(&user), student)).collect();
+        let mut students = BTreeMap::new();
+        for (row, [user, student]) in roster.rows {
+            if !user.is_empty() && !student.is_empty() {
+                students.insert(plain(&user), (row, student));
+            }
+        }
         let repositories: Vec<&str> = submissions.iter().map(String::as_str).collect();
-        let found = classroom::usernames(&repositories, &students.keys().cloned().collect());
-        return Ok(found
-            .into_iter()
-            .map(|(name, user)| (name.to_owned(), students[&user].clone()))
-            .collect());
+        let mut pairs = Columns { heading: roster.heading, rows: Vec::new() };
+        for (name, user) in classroom::usernames(&repositories, &students.keys().cloned().collect()) {
+            let (row, student) = &students[&user];
+            pairs.rows.push((*row, [name.to_owned(), student.clone()]));
+        }
+        return Ok(pairs);
     }
     // Without titles, the first column must be the only one that names submissions.
-    let pairs: BTreeSet<(String, String)> = rows.iter().map(|row| cells(row, [0, 1]).into()).collect();
-    let is_clear = pairs.iter().any(|(left, _)| submissions.contains(left))
-        && pairs.iter().all(|(left, right)| submissions.contains(left) || !submissions.contains(right));
+    let pairs = columns_at(rows, None, [0, 1]);
+    let is_clear = pairs.rows.iter().any(|(_, [left, _])| submissions.contains(left))
+        && pairs
+            .rows
+            .iter()
+            .all(|(_, [left, right])| submissions.contains(left) || !submissions.contains(right));
     is_clear.then_some(pairs).ok_or_else(|| "it needs the columns 'submission' and 'student'".into())
 }

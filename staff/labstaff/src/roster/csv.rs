@@ -68,6 +68,11 @@ impl Table {
         padded
     }
 
+    /// Replaces the rows with an edited result of [`Table::by_line`].
+    pub(crate) fn replace_by_line(&mut self, padded: Vec<Vec<String>>) {
+        self.rows = padded.into_iter().filter(|row| !row.is_empty()).collect();
+    }
+
     /// A warning for the user if the encoding had to be guessed.
     pub(crate) fn guess(&self) -> Option<&'static str> {
         self.encoding

@@ -9,7 +9,7 @@ use lab::Error;
 use super::column::{Column, has_decimal_comma, is_numeric, is_points_possible, number};
 use super::input::Graded;
 use super::summary::{Summary, Topic};
-use crate::roster::authors::{Author, assign, unused_rows};
+use crate::roster::authors::{Author, assign};
 use crate::roster::csv::Table;
 use crate::roster::matcher::Roster;
 use crate::roster::names::plain;
@@ -85,10 +85,13 @@ pub(super) fn filled(
     plan.submissions = names.into_iter().collect();
     let mut authors = plan.authors();
     if let Some(file) = &arguments.names {
-        let table = Table::read(file)?;
-        assign(&mut authors, &table.rows).map_err(|why| usage(file, why))?;
-        let unused = unused_rows(&file.display().to_string(), &table.by_line(), &plan.submissions);
-        summary.extend(Topic::Unused, unused.iter().map(|row| format!("there is no submission for {row}")));
+        let rows = Table::read(file)?.by_line();
+        let used = assign(&mut authors, &rows).map_err(|why| usage(file, why))?;
+        let unused = others(&file.display().to_string(), &rows, |row| used.contains(&row));
+        summary.extend(
+            Topic::Unused,
+            unused.iter().map(|row| format!("no submission gets its student from {row}")),
+        );
     }
     let file = arguments.gradebook.as_deref().unwrap_or(Path::new(""));
     let table = Table::read(file)?;
@@ -103,8 +106,9 @@ fn fill(
     class: &[Graded],
     summary: &mut Summary,
 ) -> Result<Filled, String> {
-    let column = Column::find(&table.rows, arguments.column.as_deref().unwrap_or_default())?;
-    let title = column.title(&table.rows);
+    let mut rows = table.by_line();
+    let column = Column::find(&rows, arguments.column.as_deref().unwrap_or_default())?;
+    let title = column.title(&rows);
     let maximum = arguments.out_of.map_or_else(|| column.maximum(), Ok).map_err(|why| {
         format!("cannot fill in '{title}': {why}. Say what the column is worth with --out-of POINTS")
     })?;
@@ -114,22 +118,21 @@ fn fill(
             format!("'{title}' is worth {maximum} points and the tests {full}, so scores are scaled"),
         );
     }
-    let people = people_in(&table.rows, column.heading, arguments.only.as_deref())?;
+    let people = people_in(&rows, column.heading, arguments.only.as_deref())?;
     let named: BTreeSet<usize> = people.rows().collect();
-    let is_read = |row| row <= column.heading || named.contains(&row) || is_points_possible(&table.rows[row]);
-    // Canvas has a row of posting policies above the students.
-    let is_accounted_for =
-        |row| is_read(row) || table.rows[row..].iter().any(|later| is_points_possible(later));
-    summary.extend(Topic::Unused, others("the gradebook", &table.rows, is_accounted_for));
-    let mark = if has_decimal_comma(&table.rows) { "," } else { "." };
+    // Canvas has a row of posting policies between its titles and its maximums.
+    let last_heading = rows.iter().rposition(|row| is_points_possible(row)).unwrap_or(0).max(column.heading);
+    let is_accounted_for = |row| row <= last_heading || named.contains(&row);
+    summary.extend(Topic::Unused, others("the gradebook", &rows, is_accounted_for));
+    let mark = if has_decimal_comma(&rows) { "," } else { "." };
     let (mut filled, mut students) = (0, BTreeMap::<_, Vec<_>>::new());
     for (row, graded) in rows_of(&people, authors, class, summary) {
         let Some(points) = graded.scaled(maximum) else { continue };
         students.entry(graded.name.clone()).or_default().push(people.name(row).into());
-        if moodle::is_marked_late(&table.rows[column.heading], &table.rows[row]) {
+        if moodle::is_marked_late(&rows[column.heading], &rows[row]) {
             summary.mark_late(&graded.name);
         }
-        let cells = &mut table.rows[row];
+        let cells = &mut rows[row];
         cells.resize(cells.len().max(column.place + 1), String::new());
         let (old, student) = (cells[column.place].trim(), people.show(row));
         if !is_numeric(old) && !EMPTY.contains(&plain(old).as_str()) {
@@ -155,6 +158,7 @@ fn fill(
         [Topic::Skipped, Topic::Replaced, Topic::Unmatched].map(|topic| summary.count(topic));
     summary.totals =
         format!("{filled} filled, {skipped} skipped, {replaced} replaced, {unmatched} unmatched");
+    table.replace_by_line(rows);
     Ok(Filled { table: table.to_bytes(), maximum, students })
 }
 
@@ -336,6 +340,29 @@ Participant 9,Kim Lee,,5
         assert_eq!(
             in_canvas(&["1-5 - Eva Nagy - 2 Jan", "2-5 - Eva Nagy - 2 Jan", "3-5 - Kim Lee - 2 Jan"]).0,
             "|3|"
+        );
+    }
+
+    #[test]
+    fn blank_lines_count_in_the_number_of_a_line() {
+        let (cells, summary) =
+            entered(&CANVAS.replace('\n', "\n\n"), &column("Raft"), &class(&["31", "LKIM"]), "");
+        assert_eq!(cells, "||2");
+        assert!(summary.contains("Nagy, Eva in line 5 or Lee, Kim in line 7"), "{summary}");
+    }
+
+    #[test]
+    fn a_row_of_names_is_used_only_if_it_decides_something() {
+        let used = |names: &str| {
+            let rows = Table::parse(names.as_bytes()).unwrap().by_line();
+            assign(&mut authors(&["lab-eva".into(), "lab-kim".into()], &BTreeMap::new()), &rows).unwrap()
+        };
+        assert_eq!(used("submission,student\n\nlab-eva,enagy\nlab-lee,lkim\nlab-kim,\n"), [0, 2, 4].into());
+        assert_eq!(used("lab-lee,lkim\nlab-eva,enagy\n"), [1].into());
+        assert_eq!(used("identifier,github_username\nenagy,eva\n,kim\nlkim,lee\n"), [0, 1].into());
+        assert_eq!(
+            used("username,first_name,last_name,email\neva,Eva,Nagy,\nkim,Kim,Lee,\nkim,Lee,Kim,\n"),
+            [0, 1].into()
         );
     }
 

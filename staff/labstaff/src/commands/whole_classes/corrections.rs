@@ -186,7 +186,7 @@ fn a_row_with_other_separators_is_listed_with_its_line_in_every_table() {
         for expected in [
             "unused: line 4 of the adjustments",
             "line 5",
-            "no submission for line 6",
+            "its student from line 6",
             "line 4 of the gradebook",
         ] {
             assert!(summary.contains(expected), "{row}: {expected}: {summary}");
@@ -230,7 +230,8 @@ fn an_adjustment_needs_a_review_once_its_work_has_changed() {
     course.hand_in(&[("betabo_102_9003_raft.rs", b"1")]);
     course.grade(&format!("{TESTS} --only Bo+Beta")).unwrap();
     assert!(needs_review());
-    course.write("a.csv", "name,adjustment,reason\nAda Alpha,-1,style\nBo Beta,2,typo\n");
+    // A spreadsheet may write the same number differently, which is no edit.
+    course.write("a.csv", "name,adjustment,reason\nAda Alpha,-1,style\nBo Beta,+2.0,typo\n");
     assert_eq!(grades(&course, "--adjustments @a.csv"), ["8/9", "5/9"]);
     assert!(needs_review());
     course.write("a.csv", "name,adjustment,reason\nBo Beta,2,another typo\n");
