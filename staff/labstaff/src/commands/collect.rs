@@ -102,11 +102,14 @@ pub(super) fn combine(
     // A shard may have run with an earlier table of late days. An older folder may have penalties, but no table.
     let policy = (metadata.is_some() || plan.assignment.is_some()).then_some(catalog.policy);
     let scoring = Scoring::of(plan, policy)?;
-    // The new tables apply to both sides of the comparison, so that it shows only the effect of the weights.
-    let old_weights = Scoring::of(&Plan { weights: stored.weights.clone(), ..plan.clone() }, policy)?;
-    let mut before = reports.clone();
-    for (name, report) in plan.submissions.iter().zip(&mut before) {
-        old_weights.apply(name, report)?;
+    let mut before = Vec::new();
+    if !weights.is_empty() {
+        // The new tables apply to both sides of the comparison, so that it shows only the effect of the weights.
+        let old_weights = Scoring::of(&Plan { weights: stored.weights.clone(), ..plan.clone() }, policy)?;
+        before.clone_from(&reports);
+        for (name, report) in plan.submissions.iter().zip(&mut before) {
+            old_weights.apply(name, report)?;
+        }
     }
     let out = &ownership::open(out)?;
     if *plan != stored {
