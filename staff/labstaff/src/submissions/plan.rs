@@ -23,6 +23,7 @@ use crate::roster::authors::{Author, authors};
 use crate::roster::identity::{Submitter, Submitters};
 use crate::roster::matcher::Roster;
 use crate::stderr::{folded, shortened};
+use crate::submissions::report::stage_of;
 
 /// The name of the file, without its extension.
 pub(crate) const PLAN: &str = "class";
@@ -139,7 +140,7 @@ impl Plan {
     /// True if both plans grade the same stages, even if a test was added or dropped.
     pub(crate) fn has_stages_of(&self, other: &Plan) -> bool {
         let [own, others] = [self, other].map(|plan| {
-            Some(BTreeSet::from_iter(plan.assignment.as_ref()?.tests.iter().map(|id| id.split("::").next())))
+            Some(BTreeSet::from_iter(plan.assignment.as_ref()?.tests.iter().map(|id| stage_of(id))))
         });
         own.zip(others).map_or(self.has_tests_of(other), |(own, others)| own == others)
     }

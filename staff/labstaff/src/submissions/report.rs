@@ -142,9 +142,14 @@ pub(crate) fn penalty(earned: u32, percent: u32) -> u32 {
     earned * percent / 100
 }
 
+/// The stage in a test's ID: `2a` for `2a::vote_table`.
+pub(super) fn stage_of(test: &str) -> &str {
+    test.split("::").next().unwrap_or_default()
+}
+
 impl Score {
     pub(super) fn stage(&self) -> &str {
-        self.id.split("::").next().unwrap_or_default()
+        stage_of(&self.id)
     }
 
     pub(super) fn is_judged(&self) -> bool {

@@ -39,8 +39,7 @@ pub(crate) fn warning(plan: &Plan, out: &Path, reports: &[Report]) -> Option<Str
 }
 
 fn is_unstarted(report: &Report, stage: &str) -> bool {
-    let tests =
-        report.tests.iter().filter(|test| test.id.split("::").next() == Some(stage) && test.max_points > 0);
+    let tests = report.tests.iter().filter(|test| test.stage() == stage && test.max_points > 0);
     most(tests.map(|test| test.class == Some(Class::NotStarted)))
 }
 

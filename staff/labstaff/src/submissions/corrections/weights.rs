@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::POINTS_MAX;
 use super::applied::Reweighted;
 use crate::stderr::folded;
-use crate::submissions::report::{Report, Score};
+use crate::submissions::report::{Report, Score, stage_of};
 
 /// A value of `--weight`, such as `2b::backup=0`.
 #[derive(Clone, Debug)]
@@ -230,7 +230,7 @@ fn rescore(report: &mut Report, test: &str, (from, to): (u32, u32), points: u32)
         return replace(&mut report.not_judged.points, from, to);
     }
     let earned = report.test(test).and_then(|score| score.points).unwrap_or(0);
-    let stage = report.stages.iter_mut().find(|stage| test.split("::").next() == Some(&stage.id));
+    let stage = report.stages.iter_mut().find(|stage| stage_of(test) == stage.id);
     for score in report.tests.iter_mut().filter(|score| score.id == test).chain(stage) {
         replace(&mut score.max_points, from, to);
         score.points.iter_mut().for_each(|sum| replace(sum, earned, points));

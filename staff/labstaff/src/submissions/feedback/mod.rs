@@ -17,7 +17,7 @@ pub(super) use self::losses::{Loss, Reason, losses};
 pub(super) use self::transcript::transcript;
 use super::details::{Details, TestDetails};
 use super::hidden_seeds::FIRST as FIRST_HIDDEN;
-use super::report::{Report, out_of, scale};
+use super::report::{Report, out_of, scale, stage_of};
 use crate::roster::systems;
 
 /// The page's file name within the submission's folder.
@@ -94,7 +94,7 @@ fn new_weights(report: &Report, details: &Details) -> Option<String> {
     let changes = Vec::from_iter(report.corrections.weights.iter().map(|change| {
         // A result does not record whether a test that passed is hidden.
         let has_failed = details.tests.iter().any(|test| test.id == change.test && test.class.is_some());
-        let stage = change.test.split("::").next().unwrap_or_default().to_uppercase();
+        let stage = stage_of(&change.test).to_uppercase();
         let test = if has_failed { change.test.clone() } else { format!("a test of {stage}") };
         if change.is_full {
             format!("everyone gets all {} for {test}", change.to)

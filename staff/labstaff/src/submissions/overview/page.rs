@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use super::book::Section;
 use super::{Example, Overview, PASSES, PROJECTOR_PAGE, Tally, Violations, count_statuses, tallies};
 use crate::submissions::feedback::{FEEDBACK, escape, html_page, short_name};
-use crate::submissions::report::Report;
+use crate::submissions::report::{Report, stage_of};
 
 /// `cargo lab release` recognizes the page by it.
 const TITLE: &str = "Class overview, for the staff only";
@@ -59,10 +59,7 @@ impl Overview<'_> {
             let checkpoint = self.book.catalog.test(id).filter(|test| test.task.is_some());
             let title = match checkpoint.and_then(|test| self.book.of_test(test)) {
                 Some(section) => self.link(&section),
-                None => format!(
-                    "{}, end-to-end tests",
-                    escape(&id.split("::").next().unwrap_or_default().to_uppercase())
-                ),
+                None => format!("{}, end-to-end tests", escape(&stage_of(id).to_uppercase())),
             };
             let counts = counts([tally.total(), tally.failed, tally.unfinished]);
             rows.push(format!("<td>{title}{counts}<td>{}", bar(*tally, most)));
