@@ -22,7 +22,7 @@ const notesBeside = (code) => tab.locator(".listing > *", { has: tab.locator("co
 test("a missed election opens at the count of votes, with both parts of its condition", async () => {
   await play(UNANIMITY);
   assert.deepEqual(await stack(), ["count_vote", "ask_for_vote"]);
-  assert.deepEqual(await notes(), ["state.has_majority() → true", "!state.votes.contains(&false) → false"]);
+  assert.deepEqual(await notes(), ["state.has_majority() → true", "state.votes.contains(&false) → true"]);
   assert.deepEqual(await notesBeside("fn count_vote"), ["voter = 1"]);
   assert.deepEqual(await notesBeside("state.votes[voter] = true"), ["votes[1]: false → true"]);
   assert.ok(await tab.isHidden("#logs"));
