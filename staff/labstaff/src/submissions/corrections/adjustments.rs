@@ -307,8 +307,21 @@ fn parse(rows: &[Vec<String>]) -> Result<Parsed, String> {
 }
 
 /// Parses `3`, `+3` or `-3`. A spreadsheet may write a typographic minus, or an apostrophe before the sign.
+/// A Chinese input method may type full-width characters.
 fn signed(cell: &str) -> Option<i32> {
-    let cell = cell.trim_start_matches('\'');
-    let (sign, digits) = cell.strip_prefix(['-', '−', '–']).map_or((1, cell), |digits| (-1, digits));
+    let cell = plain(cell.trim_start_matches('\''));
+    let (sign, digits) = cell.strip_prefix(['-', '−', '–']).map_or((1, &*cell), |digits| (-1, digits));
     whole(digits).filter(|points| *points <= POINTS_MAX).map(|points| sign * points as i32)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sign_is_read_however_it_was_typed() {
+        assert_eq!(["-2", "'-2", "−2,0", "－２"].map(signed), [Some(-2); 4]);
+        assert_eq!(["2", "+2", "＋２"].map(signed), [Some(2); 3]);
+        assert_eq!(["2-", "(2)", "--2", "-"].map(signed), [None; 4]);
+    }
 }
