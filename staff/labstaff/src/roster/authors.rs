@@ -167,17 +167,23 @@ fn pairs(rows: &[Vec<String>], submissions: &BTreeSet<String>) -> Result<Columns
         return Ok(pairs);
     }
     if let Some(roster) = columns(rows, GITHUB_CLASSROOM) {
-        let mut students = BTreeMap::new();
+        let mut students: BTreeMap<String, Vec<(usize, String)>> = BTreeMap::new();
         for (row, [user, student]) in roster.rows {
             if !user.is_empty() && !student.is_empty() {
-                students.insert(plain(&user), (row, student));
+                students.entry(plain(&user)).or_default().push((row, student));
             }
         }
         let repositories: Vec<&str> = submissions.iter().map(String::as_str).collect();
         let mut pairs = Columns { heading: roster.heading, rows: Vec::new() };
         for (name, user) in classroom::usernames(&repositories, &students.keys().cloned().collect()) {
-            let (row, student) = &students[&user];
-            pairs.rows.push((*row, [name.to_owned(), student.clone()]));
+            let listed = &students[&user];
+            let (_, first) = &listed[0];
+            // A username with conflicting rows identifies nobody.
+            if listed.iter().all(|(_, student)| plain(student) == plain(first)) {
+                for (row, _) in listed {
+                    pairs.rows.push((*row, [name.to_owned(), first.clone()]));
+                }
+            }
         }
         return Ok(pairs);
     }

@@ -361,6 +361,10 @@ Participant 9,Kim Lee,,5
         assert_eq!(used("lab-lee,lkim\nlab-eva,enagy\n"), [1].into());
         assert_eq!(used("identifier,github_username\nenagy,eva\n,kim\nlkim,lee\n"), [0, 1].into());
         assert_eq!(
+            used("identifier,github_username\nenagy,eva\nklee,kim\nlkim,Kim\nENagy,eva\n"),
+            [0, 1, 4].into()
+        );
+        assert_eq!(
             used("username,first_name,last_name,email\neva,Eva,Nagy,\nkim,Kim,Lee,\nkim,Lee,Kim,\n"),
             [0, 1].into()
         );
@@ -377,6 +381,8 @@ Participant 9,Kim Lee,,5
         assert_eq!(with(&class(&["x"]), "x,enagy\n"), "1||");
         let roster = "identifier,github_username\nenagy,eva-n\nklee,kim\nlkim,lee\n";
         assert_eq!(with(&class(&["my-lab-Eva-N", "my-lab-kim", "my-lab-dropped-lee"]), roster), "1|2|");
+        let conflicting = "identifier,github_username\nenagy,eva\nklee,kim\nlkim,kim\nENagy,eva\n";
+        assert_eq!(with(&class(&["lab-eva", "lab-kim"]), conflicting), "1||");
         let turned = Table::parse(b"who,what\nenagy,x\n").unwrap().rows;
         assert!(assign(&mut authors(&["x".into()], &BTreeMap::new()), &turned).is_err());
     }
