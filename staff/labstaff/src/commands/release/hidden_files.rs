@@ -3,6 +3,8 @@
 //! The resolver in `labrelease` leaves out the files that it understands. This guard is deliberately crude, because a needless
 //! stop costs one line in the allow list, and a leak cannot be undone.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use labrelease::Files;
 use labrelease::student_kit::internal::{HiddenCode, hidden_code, unresolved_code};
 use labrelease::student_kit::{ALLOWED, Requested, Untracked, checksum};
@@ -27,7 +29,7 @@ pub(super) fn check(
             entries.push(Requested::entry(path, checksum, remark));
         }
     };
-    for HiddenCode { path, line, text, .. } in unresolved_code(found) {
+    for HiddenCode { path, line, text } in unresolved_code(found) {
         add(
             format!("{path}:{line}: cannot tell which file this is:\n    {text}"),
             path,
@@ -35,8 +37,9 @@ pub(super) fn check(
             text.as_bytes(),
         );
     }
+    let mut upstream = BTreeMap::new();
     for (path, content) in files {
-        if let Some(code) = naming(path, hidden_code(found), repository) {
+        if let Some(code) = naming(path, hidden_code(found), repository, &mut upstream) {
             add(format!("{}:{} names {path}", code.path, code.line), path, "named by hidden code", content);
         }
     }
@@ -54,13 +57,18 @@ pub(super) fn check(
     Err(doubts + list(&advice, entries).trim_end())
 }
 
-/// The course's hidden code that names a file which the course has added.
-fn naming<'a>(path: &str, hidden: &'a [HiddenCode], repository: &Repository<'_>) -> Option<&'a HiddenCode> {
+/// The course's hidden code that names a file which the course has added. `upstream` caches the lines of upstream's files.
+fn naming<'a>(
+    path: &str,
+    hidden: &'a [HiddenCode],
+    repository: &Repository<'_>,
+    upstream: &mut BTreeMap<&'a str, BTreeSet<String>>,
+) -> Option<&'a HiddenCode> {
     if repository.has_added(path) {
-        let matches: Vec<&HiddenCode> = hidden.iter().filter(|code| code.names(stem(path))).collect();
-        for in_file in matches.chunk_by(|code, next| code.path == next.path) {
-            let upstream = repository.upstream_lines(&in_file[0].path);
-            if let Some(code) = in_file.iter().find(|code| !upstream.contains(&code.text)) {
+        let stem = stem(path);
+        for code in hidden.iter().filter(|code| code.names(stem)) {
+            let lines = upstream.entry(&code.path).or_insert_with(|| repository.upstream_lines(&code.path));
+            if !lines.contains(&code.text) {
                 return Some(code);
             }
         }
