@@ -139,10 +139,14 @@ impl Plan {
 
     /// True if both plans grade the same stages, even if a test was added or dropped.
     pub(crate) fn has_stages_of(&self, other: &Plan) -> bool {
-        let [own, others] = [self, other].map(|plan| {
-            Some(BTreeSet::from_iter(plan.assignment.as_ref()?.tests.iter().map(|id| stage_of(id))))
-        });
-        own.zip(others).map_or(self.has_tests_of(other), |(own, others)| own == others)
+        match (self.stages(), other.stages()) {
+            (Some(own), Some(others)) => own == others,
+            _ => self.has_tests_of(other),
+        }
+    }
+
+    fn stages(&self) -> Option<BTreeSet<&str>> {
+        Some(self.assignment.as_ref()?.tests.iter().map(|id| stage_of(id)).collect())
     }
 
     pub(crate) fn authors(&self) -> Vec<Author> {
