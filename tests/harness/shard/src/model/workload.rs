@@ -70,7 +70,7 @@ impl ShardWorkload {
         ShardWorkload { has_transactions: true, ..ShardWorkload::default() }
     }
 
-    fn execute(&mut self, index: usize, key: &str, action: &Action) -> Option<Request> {
+    fn execute(&mut self, index: usize, key: &str, action: &Action) -> Request {
         let client = ClientId(FIRST_CLIENT + index as u64);
         self.clients[index].begin(|number| {
             Request::Execute(ExecuteArgs { key: key.into(), action: action.clone(), client, number })
@@ -185,7 +185,7 @@ impl Workload<Groups> for ShardWorkload {
 
     fn request(&mut self, step: &Step, current: Group, model: &Groups) -> Option<(Group, Request)> {
         let request = match step {
-            Step::Execute { client, key, action } => self.execute(*client, key, action)?,
+            Step::Execute { client, key, action } => self.execute(*client, key, action),
             Step::Retry(client) => self.clients[*client].retry()?,
             Step::Audit(key, action) => {
                 self.auditors += 1;

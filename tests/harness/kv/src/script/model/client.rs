@@ -15,13 +15,17 @@ impl<R> Default for SequentialClient<R> {
 
 impl<R: Clone + PartialEq> SequentialClient<R> {
     /// The request that `make` builds for the next sequence number. A client that is still waiting retries instead.
-    pub fn begin(&mut self, make: impl FnOnce(u64) -> R) -> Option<R> {
-        if !self.is_waiting {
-            self.number += 1;
-            self.last = Some(make(self.number));
-            self.is_waiting = true;
+    pub fn begin(&mut self, make: impl FnOnce(u64) -> R) -> R {
+        if self.is_waiting
+            && let Some(request) = self.retry()
+        {
+            return request;
         }
-        self.retry()
+        self.number += 1;
+        let request = make(self.number);
+        self.last = Some(request.clone());
+        self.is_waiting = true;
+        request
     }
 
     /// The last request, if there is one.

@@ -173,7 +173,7 @@ impl Workload<Store> for KvWorkload {
         let request = match step {
             Step::Begin { client, key, operation } => {
                 let id = FIRST_CLIENT + *client as u64;
-                self.clients[*client].begin(|number| operation.request(id, number, key, store))?
+                self.clients[*client].begin(|number| operation.request(id, number, key, store))
             }
             Step::Retry(client) => self.clients[*client].retry()?,
             Step::Audit(key) => {
