@@ -11,7 +11,7 @@ tools=${XDG_CACHE_HOME:-$HOME/.cache}/raftlab/ci-tools
 work=$(mktemp -d)
 lab=
 # The last release, which this checkout must stay compatible with.
-release=6cb15afb
+release=0418c989
 
 clean_up() {
     # shellcheck disable=SC2046

@@ -91,6 +91,19 @@ fn a_trace_file_keeps_its_outline() {
     assert_eq!(row_at(195).changes, ["voted_for: Some(1) -> None"]);
 }
 
+/// The file is from commit 0418c989.
+#[test]
+fn a_trace_file_keeps_its_gap_and_its_arms() {
+    let (_, file) = PackedTrace::read(&workspace().join("staff/released/gap.trace")).expect("it is read");
+    let stored: Value = serde_json::from_str(&file.write()).expect("it is JSON");
+    assert_eq!(stored["variables"]["gap_us"], serde_json::json!([29_868_422, 61_468_592]));
+    let sites = stored["steps"]["sites"].as_array().expect("it has values");
+    for kind in ["arm", "key"] {
+        assert!(sites.iter().any(|site| site["kind"] == kind), "{kind}");
+    }
+    assert!(file.report.is_some());
+}
+
 /// The files are from commit 97f93202.
 #[test]
 fn signed_and_listed_outputs_are_replaced_without_a_backup() {
@@ -170,6 +183,18 @@ fn corrected_results_keep_their_corrections_until_they_are_undone() {
     said(&["collect", out, "--weight", "2a::vote_table=default", "--weight", "2a::re_election=default"]);
     said(&["collect", out, "--adjustments", path(&table)]);
     assert!(said(&["export", "csv", out]).contains("ann,graded,4,4,4,"));
+}
+
+/// The folder is from commit 0418c989.
+#[test]
+fn a_full_waiver_is_kept_until_it_is_undone() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    copy_folder(&workspace().join("staff/released/grades-waived"), folder.path());
+    let out = path(folder.path());
+    let waived = "bob,graded,19,22,22,20 % off (days late: 2); 1 test waived; 1 test reweighted; adjusted by +1 (Appeal)";
+    assert!(said(&["export", "csv", out]).contains(waived));
+    said(&["collect", out, "--weight", "2a::vote_table=default"]);
+    assert!(said(&["export", "csv", out]).contains("bob,graded,18,22,21,1 safety; 20 % off"));
 }
 
 /// A copy of the released results.
