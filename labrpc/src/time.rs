@@ -4,7 +4,7 @@
 //! and a test can make it drift.
 
 use std::fmt::{self, Debug};
-use std::ops::{Add, AddAssign, Sub};
+use std::ops::{Add, AddAssign, Sub, SubAssign};
 
 pub use std::time::Duration;
 
@@ -38,6 +38,28 @@ impl Instant {
     pub fn saturating_duration_since(self, earlier: Instant) -> Duration {
         Duration::from_nanos(self.nanos.saturating_sub(earlier.nanos))
     }
+
+    /// The same as [`Instant::saturating_duration_since`].
+    pub fn duration_since(&self, earlier: Instant) -> Duration {
+        self.saturating_duration_since(earlier)
+    }
+
+    /// Returns the time from `earlier` to this instant, or `None` if `earlier` is in fact later.
+    pub fn checked_duration_since(&self, earlier: Instant) -> Option<Duration> {
+        self.nanos.checked_sub(earlier.nanos).map(Duration::from_nanos)
+    }
+
+    /// Returns `self + span`, or `None` if that is too late to be represented.
+    pub fn checked_add(&self, span: Duration) -> Option<Instant> {
+        let span = u64::try_from(span.as_nanos()).ok()?;
+        Some(Instant { nanos: self.nanos.checked_add(span)? })
+    }
+
+    /// Returns `self - span`, or `None` if that is before the simulation or the program began.
+    pub fn checked_sub(&self, span: Duration) -> Option<Instant> {
+        let span = u64::try_from(span.as_nanos()).ok()?;
+        Some(Instant { nanos: self.nanos.checked_sub(span)? })
+    }
 }
 
 impl Add<Duration> for Instant {
@@ -60,6 +82,12 @@ impl Sub<Duration> for Instant {
     /// Saturates at the earliest representable instant.
     fn sub(self, span: Duration) -> Instant {
         Instant { nanos: self.nanos.saturating_sub(nanos(span)) }
+    }
+}
+
+impl SubAssign<Duration> for Instant {
+    fn sub_assign(&mut self, span: Duration) {
+        *self = *self - span;
     }
 }
 
