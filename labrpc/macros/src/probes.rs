@@ -6,10 +6,12 @@ use quote::{ToTokens, quote, quote_spanned};
 use syn::visit_mut::{self, VisitMut};
 use syn::{
     Arm, Attribute, BinOp, Block, Expr, ExprClosure, ExprIf, ExprMatch, ExprWhile, GenericArgument, Item,
-    Local, Pat, Signature, Stmt, Type, parse_quote, parse_quote_spanned,
+    Local, Macro, Pat, Signature, Stmt, Type, parse_quote, parse_quote_spanned,
 };
 
+use crate::arguments::Arguments;
 use crate::places::Places;
+use crate::select::Select;
 use crate::syntax::Syntax;
 use crate::table::{Extent, SiteKind, Statement, Table};
 use crate::values::{is_comparison, is_logical};
@@ -54,7 +56,11 @@ fn probe(index: usize, extent: Extent) -> Expr {
 }
 
 fn has_blocks(expr: &Expr) -> bool {
-    matches!(expr, Expr::If(_) | Expr::Match(_) | Expr::Loop(_) | Expr::While(_) | Expr::ForLoop(_))
+    match expr {
+        Expr::If(_) | Expr::Match(_) | Expr::Loop(_) | Expr::While(_) | Expr::ForLoop(_) => true,
+        Expr::Macro(call) => Select::of(&call.mac).is_some(),
+        _ => false,
+    }
 }
 
 /// A closure gets a frame unless it is one simple expression. A thread is then named after the function that it calls.
@@ -206,53 +212,63 @@ impl Probes {
         if let Pat::Guard(guarded) = &mut arm.pat {
             self.visit_expr_mut(&mut guarded.guard);
         }
-        match (Extent::of(&arm.body), &mut *arm.body) {
-            (_, Expr::Block(body)) => {
-                self.block_with(SiteKind::Local, std::slice::from_ref(&arm.pat), &mut body.block);
-                body.block.stmts.insert(0, Stmt::Expr(taken?, Some(Default::default())));
+        if !is_place(&arm.body) {
+            self.arm_body(taken, std::slice::from_ref(&arm.pat), &mut arm.body);
+            return None;
+        }
+        // A place cannot be wrapped, so a guard records it. On the arm itself, a new guard would make the `match` incomplete.
+        self.visit_expr_mut(&mut arm.body);
+        let taken = taken?;
+        match &mut arm.pat {
+            Pat::Guard(guarded) => {
+                let guard = &guarded.guard;
+                *guarded.guard = Expr::Verbatim(match &**guard {
+                    Expr::Binary(either) if matches!(either.op, BinOp::Or(_)) => quote!((#guard) && #taken),
+                    _ => quote!(#guard && #taken),
+                });
+                None
             }
-            (Some(extent), body) if !is_place(body) => {
-                let syntax = Syntax::of_expression(body, &mut self.places);
-                let probe = self.statement(Some(extent), syntax, |probes| probes.visit_expr_mut(body))?;
-                // Unlike a block, an arm keeps the expression's temporaries exactly as long as before.
-                let arms = quote_spanned!(extent.last.end().into()=> { () => #body });
-                let probes = quote!({ #taken; #probe });
-                *body = Expr::Verbatim(quote_spanned!(extent.first.start().into()=> match #probes #arms));
-            }
-            // A place cannot be wrapped, so a guard records it. On the arm itself, a new guard would make the `match` incomplete.
-            (_, body) => {
-                self.visit_expr_mut(body);
-                let taken = taken?;
-                match &mut arm.pat {
-                    Pat::Guard(guarded) => {
-                        let guard = &guarded.guard;
-                        *guarded.guard = Expr::Verbatim(match &**guard {
-                            Expr::Binary(either) if matches!(either.op, BinOp::Or(_)) => {
-                                quote!((#guard) && #taken)
-                            }
-                            _ => quote!(#guard && #taken),
-                        });
-                    }
-                    pattern => {
-                        return Some(
-                            parse_quote!(#[allow(warnings, unused)] #pattern if !#taken => ::core::unreachable!(),),
-                        );
-                    }
-                }
+            pattern => {
+                Some(parse_quote!(#[allow(warnings, unused)] #pattern if !#taken => ::core::unreachable!(),))
             }
         }
-        None
+    }
+
+    /// Visits the body of an arm that binds `patterns`, and makes it begin with `taken`.
+    fn arm_body(&mut self, taken: Option<Expr>, patterns: &[Pat], body: &mut Expr) {
+        if let Expr::Block(body) = body {
+            self.block_with(SiteKind::Local, patterns, &mut body.block);
+            if let Some(taken) = taken {
+                body.block.stmts.insert(0, Stmt::Expr(taken, Some(Default::default())));
+            }
+            return;
+        }
+        let Some(extent) = Extent::of(body) else { return };
+        let syntax = Syntax::of_expression(body, &mut self.places);
+        if let Some(probe) = self.statement(Some(extent), syntax, |probes| probes.visit_expr_mut(body)) {
+            // Unlike a block, an arm keeps the expression's temporaries exactly as long as before.
+            let arms = quote_spanned!(extent.last.end().into()=> { () => #body });
+            let probes = quote!({ #taken; #probe });
+            *body = Expr::Verbatim(quote_spanned!(extent.first.start().into()=> match #probes #arms));
+        }
+    }
+
+    fn select(&mut self, select: &mut Select) {
+        for arm in &mut select.arms {
+            let taken = self.arm_taken(&arm.head);
+            for argument in &mut arm.head.arguments {
+                self.visit_expr_mut(argument);
+            }
+            self.arm_body(taken, arm.head.pattern.as_slice(), &mut arm.body);
+        }
     }
 
     fn closure(&mut self, closure: &mut ExprClosure) {
         let has_frame = has_frame(closure);
         let (outer, first) = (mem::replace(&mut self.is_muted, !has_frame), self.table.statements.len());
-        if let (
-            true,
-            body @ (Expr::If(_) | Expr::Match(_) | Expr::Loop(_) | Expr::While(_) | Expr::ForLoop(_)),
-        ) = (has_frame, &mut *closure.body)
-        {
-            *body = parse_quote!({ #body });
+        if has_frame && has_blocks(&closure.body) {
+            let body = &closure.body;
+            *closure.body = parse_quote!({ #body });
         }
         match &mut *closure.body {
             Expr::Block(body) if has_frame => {
@@ -330,6 +346,18 @@ impl VisitMut for Probes {
                 self.condition(expr)
             }
             _ => self.descend(expr),
+        }
+    }
+
+    fn visit_macro_mut(&mut self, call: &mut Macro) {
+        if let Some(mut select) = Select::of(call) {
+            self.select(&mut select);
+            call.tokens = select.into_token_stream();
+        } else if let Some(mut arguments) = Arguments::of(call) {
+            for value in arguments.values_mut() {
+                self.visit_expr_mut(value);
+            }
+            call.tokens = arguments.into_token_stream();
         }
     }
 

@@ -8,8 +8,10 @@ use syn::token::Brace;
 use syn::visit::{self, Visit};
 use syn::{Block, Expr, Item, Local, Macro, MacroDelimiter, Pat, PatIdent, Stmt};
 
+use crate::arguments::Arguments;
 use crate::places::{Places, Segment, takes_mutex};
 use crate::probes::has_frame;
+use crate::select::Select;
 use crate::table::{Extent, Range, range_of};
 use crate::values::is_logical;
 
@@ -45,8 +47,9 @@ impl Syntax {
             Stmt::Expr(expr, _) => Syntax::of_expression(expr, places),
             Stmt::Local(local) => Syntax::of_let(local, places),
             Stmt::Macro(call) => {
-                let syntax = Syntax::read(&call.mac, places, |reader| reader.visit_macro(&call.mac));
-                Syntax { kind: kind_of_macro(&call.mac), ..syntax }
+                let mut syntax = Syntax::read(&call.mac, places, |reader| reader.visit_macro(&call.mac));
+                syntax.set_macro(&call.mac);
+                syntax
             }
             Stmt::Item(_) => Syntax::default(),
         }
@@ -62,7 +65,7 @@ impl Syntax {
             Expr::Loop(_) | Expr::Block(_) if !syntax.blocks.is_empty() => syntax.kind = Kind::Routine,
             Expr::Return(_) | Expr::Break(_) | Expr::Continue(_) => syntax.kind = Kind::Exit,
             Expr::Path(_) => syntax.kind = Kind::Variable,
-            Expr::Macro(call) => syntax.kind = kind_of_macro(&call.mac),
+            Expr::Macro(call) => syntax.set_macro(&call.mac),
             _ => {}
         }
         syntax
@@ -103,13 +106,25 @@ impl Syntax {
     }
 
     /// Ends a compound statement before its blocks, unless it is all on one line.
-    fn set_head(&mut self, head: &Expr) {
+    fn end_after(&mut self, head: &impl ToTokens) {
         let Some(range) = range_of(head) else { return };
         self.subject = range;
         if self.span[0] != self.span[2] {
             self.span[2..].copy_from_slice(&range[2..]);
             self.blocks.retain(|block| block[2..] <= range[2..]);
         }
+    }
+
+    fn set_macro(&mut self, call: &Macro) {
+        self.kind = kind_of_macro(call);
+        if Select::of(call).is_some() {
+            let Macro { path, bang_token, .. } = call;
+            self.end_after(&quote!(#path #bang_token));
+        }
+    }
+
+    fn set_head(&mut self, head: &Expr) {
+        self.end_after(head);
         if let Expr::Let(test) = head {
             self.set_pattern(&test.pat);
         }
@@ -250,6 +265,34 @@ impl Visit<'_> for Reader<'_> {
     fn visit_macro(&mut self, call: &Macro) {
         if let MacroDelimiter::Brace(braces) = &call.delimiter {
             self.braces(braces);
+        }
+        if let Some(select) = Select::of(call) {
+            for arm in &select.arms {
+                let mut arguments = arm.head.arguments.iter();
+                if let Some(first) = arguments.next() {
+                    self.visit_expr(first);
+                }
+                if let Some(message) = arguments.next() {
+                    self.optional(&arm.head, |reader| reader.visit_expr(message));
+                }
+                if let Some(pattern) = &arm.head.pattern {
+                    self.visit_pat(pattern);
+                }
+            }
+        }
+        match Arguments::of(call) {
+            Some(Arguments::Matches { value, guard, .. }) => {
+                self.visit_expr(&value);
+                if let Some(guard) = guard {
+                    self.optional(&guard, |reader| reader.visit_expr(&guard));
+                }
+            }
+            Some(mut elements) => {
+                for value in elements.values_mut() {
+                    self.visit_expr(value);
+                }
+            }
+            None => {}
         }
     }
 

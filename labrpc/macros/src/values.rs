@@ -156,7 +156,7 @@ impl Probes {
     }
 
     /// An expression that records that the arm with this pattern was taken, and is `true`.
-    pub(crate) fn arm_taken(&mut self, pattern: &Pat) -> Option<Expr> {
+    pub(crate) fn arm_taken(&mut self, pattern: &impl ToTokens) -> Option<Expr> {
         if self.is_muted {
             return None;
         }
