@@ -45,8 +45,10 @@ use crate::constants::PREEMPTION_MEANS;
 use crate::current::{Current, Entered, Slot};
 use crate::hash::RunHash;
 use crate::ids::NodeId;
+use crate::location::{self, CallSite};
 use crate::streams::{Purpose, Stream};
 use crate::units::Nanos;
+use crate::warning::{Warning, WarningKind};
 use crate::watcher::Watcher;
 
 pub(crate) use self::failures::install_panic_hook;
@@ -110,6 +112,8 @@ pub(crate) struct Kernel {
     /// A task queued by the thread that just yielded. Runs before the next thread.
     errand: Cell<Option<Errand>>,
     termination: Termination,
+    /// The first warning of each kind.
+    warnings: RefCell<Vec<Warning>>,
     /// A task that a thread runs on its own stack when it is killed.
     before_kill: Cell<Option<(ThreadId, Errand)>>,
     /// Number of crashed threads that were destroyed without unwinding.
@@ -178,6 +182,7 @@ impl Kernel {
             stalled_until: Cell::new(0),
             errand: Cell::new(None),
             termination: Termination::new(settings.allow_unwritten),
+            warnings: RefCell::default(),
             before_kill: Cell::new(None),
             spared: Cell::new(0),
             work: Work::unlimited(),
@@ -280,6 +285,33 @@ impl Kernel {
     /// Returns true until the thread has ended or is being killed.
     pub(crate) fn is_alive(&self, thread: ThreadId) -> bool {
         self.threads.borrow().is_alive(thread)
+    }
+
+    /// Returns true if the thread is waiting, and nothing has woken it yet.
+    pub(crate) fn is_blocked(&self, thread: ThreadId) -> bool {
+        self.threads
+            .borrow()
+            .get(thread)
+            .is_some_and(|found| matches!(found.state, threads::State::Blocked { .. }))
+    }
+
+    /// Notes that the operation at `at` would fail on real threads, because of the one at `earlier`.
+    #[cold]
+    pub(crate) fn warn(&self, kind: WarningKind, at: CallSite, earlier: CallSite) {
+        let mut warnings = self.warnings.borrow_mut();
+        // On real threads, a crash runs no destructors.
+        if !self.is_killed() && warnings.iter().all(|warning| warning.kind != kind) {
+            warnings.push(Warning {
+                kind,
+                at: std::time::Duration::from_nanos(self.now()),
+                line: location::line(at),
+                earlier_line: location::line(earlier),
+            });
+        }
+    }
+
+    pub(crate) fn take_warnings(&self) -> Vec<Warning> {
+        self.warnings.take()
     }
 
     /// Returns the threads of `node` that are handling a request of this kind, oldest first.

@@ -19,6 +19,7 @@ use crate::kernel::{ThreadName, install_panic_hook};
 use crate::limits::{Limits, Overrun};
 use crate::record::Trace;
 use crate::thread_info::ThreadPanic;
+use crate::warning::Warning;
 
 /// The result of a run.
 #[derive(Clone, Debug)]
@@ -57,6 +58,8 @@ pub struct Diagnostics {
     pub test_frames: Vec<String>,
     /// The nodes that were paused at the end.
     pub paused: Vec<NodeId>,
+    /// What the run did that would not work on real threads: the first case of each kind.
+    pub warnings: Vec<Warning>,
 }
 
 /// A run that holds more memory than this, in bytes, unwinds all its threads at the end, so that it leaks none.
@@ -176,5 +179,6 @@ fn run_here<T: Send + 'static>(
         nodes,
     };
     let (panics, work, overrun) = (kernel.take_panics(), kernel.work(), kernel.overrun());
-    (report, Diagnostics { panics, work, overrun, test_frames: test_frames.take(), paused })
+    let warnings = kernel.take_warnings();
+    (report, Diagnostics { panics, work, overrun, test_frames: test_frames.take(), paused, warnings })
 }

@@ -2,21 +2,30 @@
 
 use std::fmt::{self, Debug};
 use std::panic::Location;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
+
+use crossbeam_utils::atomic::AtomicCell;
 
 use super::MutexGuard;
 use crate::kernel::{self, Kernel, Mode, WaitQueue, Waiting, Woken};
 use crate::location::CallSite;
 use crate::time::Instant;
 use crate::units::Nanos;
+use crate::warning::WarningKind;
 
 /// Lets threads wait until the value in a [`super::Mutex`] changes.
 ///
 /// Always test the condition in a loop, or use [`Condvar::wait_while`]. Between the notification and the
 /// moment the thread reacquires the lock, other threads may have changed the value back.
+///
+/// Threads that wait at the same time must use the same mutex. Otherwise a simulation warns, and a real thread panics.
 #[derive(Default)]
 pub struct Condvar {
     waiters: WaitQueue,
+    /// The address of the mutex, and the line, of the latest simulated wait.
+    mutex: AtomicUsize,
+    waited_at: AtomicCell<Option<CallSite>>,
     real: parking_lot::Condvar,
 }
 
@@ -34,7 +43,12 @@ impl WaitTimeoutResult {
 impl Condvar {
     /// Creates a condition variable.
     pub const fn new() -> Condvar {
-        Condvar { waiters: WaitQueue::new(), real: parking_lot::Condvar::new() }
+        Condvar {
+            waiters: WaitQueue::new(),
+            mutex: AtomicUsize::new(0),
+            waited_at: AtomicCell::new(None),
+            real: parking_lot::Condvar::new(),
+        }
     }
 
     /// Releases the lock, waits for a notification, and reacquires the lock.
@@ -93,10 +107,20 @@ impl Condvar {
     pub fn wait_while_for<T: ?Sized>(
         &self,
         guard: &mut MutexGuard<'_, T>,
-        mut condition: impl FnMut(&mut T) -> bool,
+        condition: impl FnMut(&mut T) -> bool,
         limit: Duration,
     ) -> WaitTimeoutResult {
-        let deadline = Instant::now() + limit;
+        self.wait_while_until(guard, condition, Instant::now() + limit)
+    }
+
+    /// Waits until `condition` is false, but not beyond `deadline`.
+    #[track_caller]
+    pub fn wait_while_until<T: ?Sized>(
+        &self,
+        guard: &mut MutexGuard<'_, T>,
+        mut condition: impl FnMut(&mut T) -> bool,
+        deadline: Instant,
+    ) -> WaitTimeoutResult {
         while condition(guard) {
             if self.wait_until(guard, deadline).timed_out() {
                 return WaitTimeoutResult(condition(guard));
@@ -135,6 +159,19 @@ impl Condvar {
         }
     }
 
+    /// Warns if another thread is waiting with another mutex. Both mutexes are then alive, so the result does not depend
+    /// on where they were allocated.
+    fn check_mutex(&self, kernel: &Kernel, mutex: usize, at: CallSite) {
+        if self.waiters.is_occupied()
+            && self.mutex.load(Ordering::Relaxed) != mutex
+            && let Some(earlier) = self.waited_at.load()
+        {
+            kernel.warn(WarningKind::TwoMutexes, at, earlier);
+        }
+        self.mutex.store(mutex, Ordering::Relaxed);
+        self.waited_at.store(Some(at));
+    }
+
     #[inline]
     fn wait_simulated<T: ?Sized>(
         &self,
@@ -146,6 +183,7 @@ impl Condvar {
         if kernel.step(at) == Mode::Unwinding {
             return WaitTimeoutResult(true);
         }
+        self.check_mutex(kernel, guard.mutex_address(), at);
         let mut woken = Woken::Notified;
         // The thread joins the queue before it releases the lock, so it cannot miss a notification.
         let place = self.waiters.join(kernel.me());

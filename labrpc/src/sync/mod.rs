@@ -1,4 +1,4 @@
-//! Locks and condition variables that replace `std::sync`.
+//! Locks and condition variables that replace `parking_lot` and `std::sync`.
 //!
 //! They work like parking_lot's: `lock()` returns the guard itself, and no lock is ever poisoned. Inside a
 //! simulation, a blocked thread yields to others. Outside, they delegate to parking_lot.
@@ -7,6 +7,7 @@ mod condvar;
 mod mutex;
 mod rwlock;
 mod serialized;
+mod timed;
 mod watch;
 
 pub use self::condvar::{Condvar, WaitTimeoutResult};

@@ -4,13 +4,17 @@ use std::fmt::{self, Debug};
 use std::ops::{Deref, DerefMut};
 use std::panic::Location;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use crossbeam_utils::atomic::AtomicCell;
 use serde::Serialize;
 
+use super::timed;
 use super::watch::Watch;
 use crate::kernel::{self, Activity, Holder, Kernel, Mode, StallPoint, ThreadId, WaitQueue, Waiting};
 use crate::location::CallSite;
+use crate::real_clock;
+use crate::time::Instant;
 use crate::watcher::AccessKind;
 use crate::watching::is_formatting;
 
@@ -33,7 +37,7 @@ pub struct Mutex<T: ?Sized> {
 #[must_use = "a lock is released when its guard is dropped"]
 pub struct MutexGuard<'a, T: ?Sized> {
     mutex: &'a Mutex<T>,
-    /// `None` only while the lock is released during a wait on a condition variable.
+    /// `None` only while the lock is released during a wait on a condition variable, or in [`MutexGuard::unlocked`].
     inner: Option<parking_lot::MutexGuard<'a, T>>,
 }
 
@@ -102,8 +106,12 @@ impl<T: ?Sized> Mutex<T> {
     /// Blocks until the lock is free, then acquires it.
     #[track_caller]
     pub fn lock(&self) -> MutexGuard<'_, T> {
-        let at = Location::caller();
-        let inner = match kernel::current() {
+        MutexGuard { mutex: self, inner: Some(self.lock_at(Location::caller())) }
+    }
+
+    #[inline]
+    fn lock_at(&self, at: CallSite) -> parking_lot::MutexGuard<'_, T> {
+        match kernel::current() {
             None => self.inner.lock(),
             Some(kernel) => {
                 let mode = kernel.step(at);
@@ -116,27 +124,40 @@ impl<T: ?Sized> Mutex<T> {
                     None => self.lock_contended(&kernel, mode, at),
                 }
             }
-        };
-        MutexGuard { mutex: self, inner: Some(inner) }
+        }
     }
 
     /// Attempts to acquire the lock without blocking.
     #[track_caller]
     pub fn try_lock(&self) -> Option<MutexGuard<'_, T>> {
+        self.try_lock_for(Duration::ZERO)
+    }
+
+    /// Attempts to acquire the lock, and waits no longer than `limit`.
+    #[track_caller]
+    pub fn try_lock_for(&self, limit: Duration) -> Option<MutexGuard<'_, T>> {
         let at = Location::caller();
         let inner = match kernel::current() {
-            None => self.inner.try_lock(),
+            None if limit.is_zero() => self.inner.try_lock()?,
+            None => real_clock::wait_within(limit, |limit| self.inner.try_lock_for(limit))?,
             Some(kernel) => {
-                kernel.step(at);
-                let inner = self.inner.try_lock();
-                match inner {
-                    Some(_) => self.holder.set(kernel.me(), at),
-                    None => kernel.fall_behind(),
-                }
+                let inner = timed::acquire(&kernel, &self.waiters, limit, at, || self.inner.try_lock())?;
+                self.holder.set(kernel.me(), at);
                 inner
             }
         };
-        inner.map(|inner| MutexGuard { mutex: self, inner: Some(inner) })
+        Some(MutexGuard { mutex: self, inner: Some(inner) })
+    }
+
+    /// Attempts to acquire the lock, and does not wait beyond `deadline`.
+    #[track_caller]
+    pub fn try_lock_until(&self, deadline: Instant) -> Option<MutexGuard<'_, T>> {
+        self.try_lock_for(deadline - Instant::now())
+    }
+
+    /// Returns true if a thread holds the lock.
+    pub fn is_locked(&self) -> bool {
+        self.inner.is_locked()
     }
 
     /// Returns the value without locking: `&mut self` guarantees exclusive access.
@@ -180,6 +201,19 @@ impl<T: ?Sized> Mutex<T> {
 }
 
 impl<'a, T: ?Sized> MutexGuard<'a, T> {
+    /// Releases the lock while `work` runs, and then reacquires it. Call it as `MutexGuard::unlocked(&mut guard, ...)`.
+    #[track_caller]
+    pub fn unlocked<R>(guard: &mut Self, work: impl FnOnce() -> R) -> R {
+        drop(MutexGuard { mutex: guard.mutex, inner: guard.inner.take() });
+        let result = work();
+        guard.inner = Some(guard.mutex.lock_at(Location::caller()));
+        result
+    }
+
+    pub(super) fn mutex_address(&self) -> usize {
+        std::ptr::from_ref(&self.mutex.waiters).addr()
+    }
+
     /// Releases the lock during `wait`, which blocks the running simulated thread.
     #[inline]
     pub(super) fn released(&mut self, kernel: &Kernel, at: CallSite, wait: impl FnOnce()) {

@@ -3,17 +3,22 @@
 use std::fmt::{self, Debug};
 use std::ops::{Deref, DerefMut};
 use std::panic::Location;
+use std::time::Duration;
 
+use super::timed;
 use super::watch::Watch;
-use crate::kernel::{self, Activity, Holder, Mode, StallPoint, ThreadId, WaitQueue, Waiting};
+use crate::kernel::{self, Activity, Holder, Kernel, Mode, StallPoint, ThreadId, WaitQueue, Waiting};
 use crate::location::CallSite;
+use crate::real_clock;
+use crate::time::Instant;
+use crate::warning::WarningKind;
 use crate::watcher::AccessKind;
 use crate::watching::is_formatting;
 
 /// A reader-writer lock, which allows any number of concurrent readers or a single writer.
 ///
-/// A thread must not acquire the lock twice, even for reading. Outside a simulation, a waiting writer may block new
-/// readers.
+/// A thread must not call [`RwLock::read`] while it holds the lock: on real threads, a waiting writer blocks new readers,
+/// so the two would wait for each other. A simulation warns of it.
 pub struct RwLock<T: ?Sized> {
     waiters: WaitQueue,
     /// The threads that hold the lock, in a simulation.
@@ -45,6 +50,18 @@ struct Hold<'a> {
     holders: &'a parking_lot::Mutex<Vec<Holder>>,
     waiters: &'a WaitQueue,
     thread: Option<ThreadId>,
+}
+
+impl Hold<'_> {
+    /// Warns even if no writer is waiting: on real threads, one can come at any time.
+    fn warn_if_recursive(&self, at: CallSite) {
+        let Some(kernel) = kernel::current() else { return };
+        if let [earlier @ .., _] = &self.holders.lock()[..]
+            && let Some(first) = earlier.iter().find(|holder| Some(holder.thread) == self.thread)
+        {
+            kernel.warn(WarningKind::RecursiveRead, at, first.at);
+        }
+    }
 }
 
 impl Drop for Hold<'_> {
@@ -92,7 +109,17 @@ impl<T: ?Sized> RwLock<T> {
     /// Blocks until there is no writer, then acquires the lock for reading.
     #[track_caller]
     pub fn read(&self) -> RwLockReadGuard<'_, T> {
-        let (inner, hold) = self.acquire(Location::caller(), || self.inner.read(), || self.inner.try_read());
+        let at = Location::caller();
+        let (inner, hold) = self.acquire(at, || self.inner.read(), || self.inner.try_read());
+        hold.warn_if_recursive(at);
+        RwLockReadGuard { inner, _hold: hold }
+    }
+
+    /// Like [`RwLock::read`], but never waits for a writer that is itself waiting. The thread may already be a reader.
+    #[track_caller]
+    pub fn read_recursive(&self) -> RwLockReadGuard<'_, T> {
+        let (inner, hold) =
+            self.acquire(Location::caller(), || self.inner.read_recursive(), || self.inner.try_read());
         RwLockReadGuard { inner, _hold: hold }
     }
 
@@ -104,9 +131,106 @@ impl<T: ?Sized> RwLock<T> {
         RwLockWriteGuard { inner, watch: self.watch, locked_at: Location::caller(), _hold: hold }
     }
 
+    /// Attempts to acquire the lock for reading, without blocking.
+    #[track_caller]
+    pub fn try_read(&self) -> Option<RwLockReadGuard<'_, T>> {
+        self.try_read_for(Duration::ZERO)
+    }
+
+    /// Attempts to acquire the lock for reading, and waits no longer than `limit`.
+    #[track_caller]
+    pub fn try_read_for(&self, limit: Duration) -> Option<RwLockReadGuard<'_, T>> {
+        let (inner, hold) =
+            self.acquire_within(limit, |limit| self.inner.try_read_for(limit), || self.inner.try_read())?;
+        Some(RwLockReadGuard { inner, _hold: hold })
+    }
+
+    /// Attempts to acquire the lock for reading, and does not wait beyond `deadline`.
+    #[track_caller]
+    pub fn try_read_until(&self, deadline: Instant) -> Option<RwLockReadGuard<'_, T>> {
+        self.try_read_for(deadline - Instant::now())
+    }
+
+    /// Attempts [`RwLock::read_recursive`], without blocking.
+    #[track_caller]
+    pub fn try_read_recursive(&self) -> Option<RwLockReadGuard<'_, T>> {
+        self.try_read_recursive_for(Duration::ZERO)
+    }
+
+    /// Attempts [`RwLock::read_recursive`], and waits no longer than `limit`.
+    #[track_caller]
+    pub fn try_read_recursive_for(&self, limit: Duration) -> Option<RwLockReadGuard<'_, T>> {
+        let wait = |limit| self.inner.try_read_recursive_for(limit);
+        let (inner, hold) = self.acquire_within(limit, wait, || self.inner.try_read_recursive())?;
+        Some(RwLockReadGuard { inner, _hold: hold })
+    }
+
+    /// Attempts [`RwLock::read_recursive`], and does not wait beyond `deadline`.
+    #[track_caller]
+    pub fn try_read_recursive_until(&self, deadline: Instant) -> Option<RwLockReadGuard<'_, T>> {
+        self.try_read_recursive_for(deadline - Instant::now())
+    }
+
+    /// Attempts to acquire the lock for writing, without blocking.
+    #[track_caller]
+    pub fn try_write(&self) -> Option<RwLockWriteGuard<'_, T>> {
+        self.try_write_for(Duration::ZERO)
+    }
+
+    /// Attempts to acquire the lock for writing, and waits no longer than `limit`.
+    #[track_caller]
+    pub fn try_write_for(&self, limit: Duration) -> Option<RwLockWriteGuard<'_, T>> {
+        let (inner, hold) =
+            self.acquire_within(limit, |limit| self.inner.try_write_for(limit), || self.inner.try_write())?;
+        Some(RwLockWriteGuard { inner, watch: self.watch, locked_at: Location::caller(), _hold: hold })
+    }
+
+    /// Attempts to acquire the lock for writing, and does not wait beyond `deadline`.
+    #[track_caller]
+    pub fn try_write_until(&self, deadline: Instant) -> Option<RwLockWriteGuard<'_, T>> {
+        self.try_write_for(deadline - Instant::now())
+    }
+
+    /// Returns true if a thread holds the lock.
+    pub fn is_locked(&self) -> bool {
+        self.inner.is_locked()
+    }
+
+    /// Returns true if a writer holds the lock.
+    pub fn is_locked_exclusive(&self) -> bool {
+        self.inner.is_locked_exclusive()
+    }
+
     /// Returns the value without locking: `&mut self` guarantees exclusive access.
     pub fn get_mut(&mut self) -> &mut T {
         self.inner.get_mut()
+    }
+
+    /// Lists the running thread as a holder, in a simulation.
+    fn hold(&self, kernel: Option<&Kernel>, at: CallSite) -> Hold<'_> {
+        let thread = kernel.map(Kernel::me);
+        if let Some(thread) = thread {
+            self.holders.lock().push(Holder { thread, at });
+        }
+        Hold { holders: &self.holders, waiters: &self.waiters, thread }
+    }
+
+    /// Like [`RwLock::acquire`], but gives up after `limit`.
+    #[track_caller]
+    fn acquire_within<G>(
+        &self,
+        limit: Duration,
+        acquire: impl Fn(Duration) -> Option<G>,
+        try_acquire: impl Fn() -> Option<G>,
+    ) -> Option<(G, Hold<'_>)> {
+        let at = Location::caller();
+        let kernel = kernel::current();
+        let guard = match kernel {
+            None if limit.is_zero() => try_acquire()?,
+            None => real_clock::wait_within(limit, acquire)?,
+            Some(kernel) => timed::acquire(&kernel, &self.waiters, limit, at, try_acquire)?,
+        };
+        Some((guard, self.hold(kernel.as_deref(), at)))
     }
 
     /// Takes the real lock: with `acquire` outside a simulation, and with `try_acquire` inside one.
@@ -116,15 +240,12 @@ impl<T: ?Sized> RwLock<T> {
         acquire: impl FnOnce() -> G,
         try_acquire: impl Fn() -> Option<G>,
     ) -> (G, Hold<'_>) {
-        let hold = |thread| Hold { holders: &self.holders, waiters: &self.waiters, thread };
-        let Some(kernel) = kernel::current() else { return (acquire(), hold(None)) };
+        let Some(kernel) = kernel::current() else { return (acquire(), self.hold(None, at)) };
         let mode = kernel.step(at);
         kernel.update_provenance(|own| own.last_access = own.last_access.or(Some(at)));
         loop {
             if let Some(guard) = try_acquire() {
-                let thread = kernel.me();
-                self.holders.lock().push(Holder { thread, at });
-                return (guard, hold(Some(thread)));
+                return (guard, self.hold(Some(&kernel), at));
             }
             let holders = self.holders.lock().clone();
             if mode == Mode::Unwinding {
@@ -185,6 +306,12 @@ impl<T: ?Sized> DerefMut for RwLockWriteGuard<'_, T> {
 impl<T: Default> Default for RwLock<T> {
     fn default() -> RwLock<T> {
         RwLock::new(T::default())
+    }
+}
+
+impl<T> From<T> for RwLock<T> {
+    fn from(value: T) -> RwLock<T> {
+        RwLock::new(value)
     }
 }
 
