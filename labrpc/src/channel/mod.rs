@@ -1,13 +1,15 @@
-//! Channels that replace `std::sync::mpsc`.
+//! Channels that replace `crossbeam_channel` and `std::sync::mpsc`.
 //!
 //! They work like crossbeam's: you can clone both ends, and each message is received once. A channel created inside a
-//! simulation (`simulated.rs`) can only be used there; one created outside is a crossbeam channel. To wait on several
-//! channels, use [`Select`].
+//! simulation (`simulated/`) can only be used there; one created outside is a crossbeam channel. To wait on several
+//! channels, use [`select!`].
 
+mod iter;
 mod payload;
 mod raw;
 mod select;
 mod simulated;
+mod timer;
 
 use std::fmt::{self, Debug};
 use std::marker::PhantomData;
@@ -18,11 +20,33 @@ use std::time::Duration;
 pub use crossbeam_channel::{
     RecvError, RecvTimeoutError, SendError, SendTimeoutError, TryRecvError, TrySendError,
 };
+/// ```
+/// use labrpc::channel::{self, select};
+/// use labrpc::time::Duration;
+///
+/// let (requests, inbox) = channel::unbounded();
+/// let (outbox, _replies) = channel::bounded(0);
+/// requests.send("ping").unwrap();
+///
+/// let event = select! {
+///     recv(inbox) -> request => request.unwrap(),
+///     send(outbox, "pong") -> _ => "sent",
+///     default(Duration::from_secs(1)) => "timed out",
+/// };
+/// assert_eq!(event, "ping");
+/// ```
+///
+pub use labrpc_macros::select;
+pub use labrpc_macros::select_biased;
 
+pub use self::iter::{IntoIter, Iter, TryIter};
 use self::payload::Payload;
 use self::raw::{RawReceiver, RawSender};
-pub use self::select::{ReadyTimeoutError, Select, TryReadyError};
+pub use self::select::{
+    ReadyTimeoutError, Select, SelectTimeoutError, SelectedOperation, TryReadyError, TrySelectError,
+};
 use crate::location::CallSite;
+use crate::time::Instant;
 
 /// Creates a channel that buffers at most `capacity` messages. Sends block while it is full.
 ///
@@ -34,6 +58,27 @@ pub fn bounded<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
 /// Creates a channel of unlimited capacity. Sends never block.
 pub fn unbounded<T>() -> (Sender<T>, Receiver<T>) {
     typed(None)
+}
+
+/// Creates a receiver that gets one message after `span`: the time at which that was due. It never disconnects.
+pub fn after(span: Duration) -> Receiver<Instant> {
+    Receiver(raw::timer(Instant::now().checked_add(span), None), MessageType(PhantomData))
+}
+
+/// Like [`after`], but the message is due at `when`.
+pub fn at(when: Instant) -> Receiver<Instant> {
+    Receiver(raw::timer(Some(when), None), MessageType(PhantomData))
+}
+
+/// Creates a receiver that gets a message every `period`: the time at which that was due. It holds at most one, so a
+/// slow receiver misses ticks.
+pub fn tick(period: Duration) -> Receiver<Instant> {
+    Receiver(raw::timer(Instant::now().checked_add(period), Some(period)), MessageType(PhantomData))
+}
+
+/// Creates a receiver that never gets a message, and never disconnects. It turns an arm of a [`select!`] off.
+pub const fn never<T>() -> Receiver<T> {
+    Receiver(RawReceiver::Never, MessageType(PhantomData))
 }
 
 fn typed<T>(capacity: Option<usize>) -> (Sender<T>, Receiver<T>) {
@@ -54,7 +99,8 @@ impl<T> MessageType<T> {
     /// Restores the type of a payload that has come from this end's channel.
     #[expect(unsafe_code)]
     fn unpack(&self, payload: Payload) -> T {
-        // SAFETY: only a `Sender<T>` of the same `T` puts payloads into the channel, and callers pass no others.
+        // SAFETY: only a `Sender<T>` of the same `T` puts payloads into the channel, or a timer if `T` is `Instant`.
+        // Callers pass no others.
         unsafe { payload.into_inner() }
     }
 }
@@ -105,7 +151,17 @@ impl<T> Sender<T> {
         })
     }
 
-    /// Returns the number of messages in the channel.
+    /// Sends a message like [`Sender::send`], but does not wait beyond `deadline`.
+    ///
+    /// # Errors
+    ///
+    /// If the deadline passes or all receivers have been dropped. The error contains the message.
+    #[track_caller]
+    pub fn send_deadline(&self, message: T, deadline: Instant) -> Result<(), SendTimeoutError<T>> {
+        self.send_timeout(message, deadline - Instant::now())
+    }
+
+    /// Returns the number of messages in the channel. A rendezvous channel never has any.
     pub fn len(&self) -> usize {
         self.0.len()
     }
@@ -113,6 +169,21 @@ impl<T> Sender<T> {
     /// Returns true if the channel has no messages.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+
+    /// Returns true if the channel can buffer no more messages. A rendezvous channel is always full.
+    pub fn is_full(&self) -> bool {
+        self.capacity() == Some(self.len())
+    }
+
+    /// Returns how many messages the channel can buffer, or `None` if it is unbounded.
+    pub fn capacity(&self) -> Option<usize> {
+        self.0.capacity()
+    }
+
+    /// Returns true if both belong to the same channel.
+    pub fn same_channel(&self, other: &Self) -> bool {
+        self.0.same_channel(&other.0)
     }
 }
 
@@ -148,7 +219,11 @@ impl<T> Receiver<T> {
     /// `Empty` if there is no message, or `Disconnected` if all senders have also been dropped.
     #[track_caller]
     pub fn try_recv(&self) -> Result<T, TryRecvError> {
-        self.0.try_recv(Location::caller()).map(|message| self.1.unpack(message))
+        self.try_recv_at(Location::caller())
+    }
+
+    fn try_recv_at(&self, at: CallSite) -> Result<T, TryRecvError> {
+        self.0.try_recv(at).map(|message| self.1.unpack(message))
     }
 
     /// Waits up to `limit` for a message. A buffered message is returned even if `limit` is zero.
@@ -161,14 +236,17 @@ impl<T> Receiver<T> {
         self.0.recv_timeout(limit, Location::caller()).map(|message| self.1.unpack(message))
     }
 
-    /// Yields messages as they arrive, until the channel is empty and all senders have been dropped.
+    /// Waits for a message, but not beyond `deadline`.
+    ///
+    /// # Errors
+    ///
+    /// If the deadline passes, or the channel is empty and all senders have been dropped.
     #[track_caller]
-    pub fn iter(&self) -> impl Iterator<Item = T> + '_ {
-        let at = Location::caller();
-        std::iter::from_fn(move || self.recv_at(at).ok())
+    pub fn recv_deadline(&self, deadline: Instant) -> Result<T, RecvTimeoutError> {
+        self.recv_timeout(deadline - Instant::now())
     }
 
-    /// Returns the number of messages in the channel.
+    /// Returns the number of messages in the channel. A rendezvous channel never has any.
     pub fn len(&self) -> usize {
         self.0.len()
     }
@@ -176,6 +254,21 @@ impl<T> Receiver<T> {
     /// Returns true if the channel has no messages.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+
+    /// Returns true if the channel can buffer no more messages. A rendezvous channel is always full.
+    pub fn is_full(&self) -> bool {
+        self.capacity() == Some(self.len())
+    }
+
+    /// Returns how many messages the channel can buffer, or `None` if it is unbounded.
+    pub fn capacity(&self) -> Option<usize> {
+        self.0.capacity()
+    }
+
+    /// Returns true if both belong to the same channel.
+    pub fn same_channel(&self, other: &Self) -> bool {
+        self.0.same_channel(&other.0)
     }
 }
 

@@ -10,10 +10,12 @@ use crossbeam_channel::{RecvError, RecvTimeoutError, SendTimeoutError, TryRecvEr
 
 use super::payload::Payload;
 use super::simulated::SimChannel;
+use super::timer::TimerChannel;
 use crate::current::Current;
 use crate::kernel::{self, Kernel};
 use crate::location::CallSite;
 use crate::real_clock;
+use crate::time::Instant;
 
 pub(super) enum RawSender {
     Real(crossbeam_channel::Sender<Payload>),
@@ -23,6 +25,9 @@ pub(super) enum RawSender {
 pub(super) enum RawReceiver {
     Real(crossbeam_channel::Receiver<Payload>),
     Simulated(Arc<SimChannel>),
+    /// Its messages are of type [`Instant`].
+    Timer(Arc<TimerChannel>),
+    Never,
 }
 
 /// Creates a channel, which is unbounded if `capacity` is `None`.
@@ -35,8 +40,13 @@ pub(super) fn channel(capacity: Option<usize>) -> (RawSender, RawReceiver) {
     (RawSender::Real(sender), RawReceiver::Real(receiver))
 }
 
+/// Creates a timer, which is never due if `due` is `None`.
+pub(super) fn timer(due: Option<Instant>, period: Option<Duration>) -> RawReceiver {
+    due.map_or(RawReceiver::Never, |due| RawReceiver::Timer(Arc::new(TimerChannel::new(due, period))))
+}
+
 /// Returns the kernel of the running simulation.
-fn kernel_here() -> Current<Kernel> {
+pub(super) fn kernel_here() -> Current<Kernel> {
     kernel::current().expect("a channel created inside a simulation can only be used there")
 }
 
@@ -94,6 +104,21 @@ impl RawSender {
             RawSender::Simulated(channel) => channel.len(),
         }
     }
+
+    pub(super) fn capacity(&self) -> Option<usize> {
+        match self {
+            RawSender::Real(sender) => sender.capacity(),
+            RawSender::Simulated(channel) => channel.capacity,
+        }
+    }
+
+    pub(super) fn same_channel(&self, other: &RawSender) -> bool {
+        match (self, other) {
+            (RawSender::Real(one), RawSender::Real(other)) => one.same_channel(other),
+            (RawSender::Simulated(one), RawSender::Simulated(other)) => Arc::ptr_eq(one, other),
+            _ => false,
+        }
+    }
 }
 
 impl RawReceiver {
@@ -101,6 +126,9 @@ impl RawReceiver {
         match self {
             RawReceiver::Real(receiver) => receiver.recv(),
             RawReceiver::Simulated(channel) => channel.recv(&kernel_here(), None, at).map_err(|_| RecvError),
+            RawReceiver::Timer(_) | RawReceiver::Never => {
+                self.recv_timeout(Duration::MAX, at).map_err(|_| RecvError)
+            }
         }
     }
 
@@ -108,6 +136,9 @@ impl RawReceiver {
         match self {
             RawReceiver::Real(receiver) => receiver.try_recv(),
             RawReceiver::Simulated(channel) => channel.try_recv(&kernel_here(), at),
+            RawReceiver::Timer(_) | RawReceiver::Never => {
+                self.recv_timeout(Duration::ZERO, at).map_err(|_| TryRecvError::Empty)
+            }
         }
     }
 
@@ -124,6 +155,8 @@ impl RawReceiver {
                 let kernel = kernel_here();
                 channel.recv(&kernel, Some(kernel.deadline(limit)), at)
             }
+            RawReceiver::Timer(timer) => timer.recv(limit, at),
+            RawReceiver::Never => TimerChannel::default().recv(limit, at),
         }
     }
 
@@ -131,6 +164,27 @@ impl RawReceiver {
         match self {
             RawReceiver::Real(receiver) => receiver.len(),
             RawReceiver::Simulated(channel) => channel.len(),
+            RawReceiver::Timer(timer) => usize::from(timer.is_due()),
+            RawReceiver::Never => 0,
+        }
+    }
+
+    pub(super) fn capacity(&self) -> Option<usize> {
+        match self {
+            RawReceiver::Real(receiver) => receiver.capacity(),
+            RawReceiver::Simulated(channel) => channel.capacity,
+            RawReceiver::Timer(_) => Some(1),
+            RawReceiver::Never => Some(0),
+        }
+    }
+
+    pub(super) fn same_channel(&self, other: &RawReceiver) -> bool {
+        match (self, other) {
+            (RawReceiver::Real(one), RawReceiver::Real(other)) => one.same_channel(other),
+            (RawReceiver::Simulated(one), RawReceiver::Simulated(other)) => Arc::ptr_eq(one, other),
+            (RawReceiver::Timer(one), RawReceiver::Timer(other)) => Arc::ptr_eq(one, other),
+            (RawReceiver::Never, RawReceiver::Never) => true,
+            _ => false,
         }
     }
 }
@@ -155,6 +209,8 @@ impl Clone for RawReceiver {
                 channel.add_receiver();
                 RawReceiver::Simulated(channel.clone())
             }
+            RawReceiver::Timer(timer) => RawReceiver::Timer(timer.clone()),
+            RawReceiver::Never => RawReceiver::Never,
         }
     }
 }

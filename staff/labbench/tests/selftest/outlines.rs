@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use harness_core::runner::Standalone;
 use harness_core::{Decoder, Observers, Scope, rule};
+use labrpc::channel::{self, select as choose};
 use labrpc::sync::Mutex;
 use labrpc::{Config, Handlers, Recording, thread};
 use labtrace::TraceFile;
@@ -71,6 +72,30 @@ impl Server {
     fn is_duplicate(&self, message: &Request) -> bool {
         let guard = self.state.lock();
         message.term == 4 || guard.sessions.contains_key(&message.client)
+    }
+
+    fn selects(&self, message: Option<u64>) {
+        let (sender, terms) = channel::unbounded();
+        _ = message.map(|term| sender.send(term));
+        choose! {
+            recv(terms) -> received => {
+                let term = received.unwrap_or(0);
+                if term > 4 {
+                    self.state.lock().term = term;
+                }
+            }
+            default(Duration::from_millis(5)) => self.state.lock().term += 1,
+        }
+    }
+
+    fn has_session(&self, client: u64) -> bool {
+        let guard = self.state.lock();
+        matches!(guard.sessions.get(&client), Some(&number) if number > 3)
+    }
+
+    fn terms(&self) -> Vec<u64> {
+        let guard = self.state.lock();
+        vec![guard.term; 3]
     }
 
     fn lock_all(&self) {
@@ -151,6 +176,34 @@ fn the_arm_that_ran_is_named_even_without_a_statement() {
         rows(|server| _ = server.arms(&Request { client: 0, term: 6 }))[1]
             .contains("the arm `_ if request.term > 5`")
     );
+}
+
+#[test]
+fn the_arms_of_a_select_are_outlined_like_those_of_a_match() {
+    assert_eq!(
+        rows(|server| server.selects(Some(9)))[2..],
+        [
+            "choose! takes the arm `recv(terms) -> received`",
+            "let term = received.unwrap_or(0) term = 9",
+            "if term > 4 9 > 4 is true",
+            "self.state.lock().term = term term: 4 -> 9"
+        ]
+    );
+    assert_eq!(
+        rows(|server| server.selects(None))[2..],
+        [
+            "choose! takes the arm `default(Duration::from_millis(5))`; timed out after 5.0 ms",
+            "self.state.lock().term += 1 term: 4 -> 5"
+        ]
+    );
+}
+
+#[test]
+fn reads_inside_matches_and_vec_are_followed() {
+    let writes = |call| report(call).excerpts().next().expect("it shows code").outline.last_writes.clone();
+    assert!(writes(|server| _ = server.has_session(1))[0].1.ends_with("sessions[1] = 7"));
+    assert_eq!(writes(|server| _ = server.has_session(2)), []);
+    assert!(writes(|server| _ = server.terms())[0].1.ends_with("term: 0 -> 4"));
 }
 
 #[test]

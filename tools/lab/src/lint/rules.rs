@@ -84,7 +84,10 @@ pub(super) const HASH_ORDER: [(&str, Verdict); 2] = [
 /// The items that a server may use from otherwise restricted crates. `tracing` is restricted because it can store a
 /// process-wide subscriber.
 pub(super) const ALLOWED: [(&str, &str); 2] = [
-    ("labrpc", "Bytes Peer Request Handlers channel codec constants rng sync thread time traced watch"),
+    (
+        "labrpc",
+        "Bytes Peer Request Handlers channel codec constants rng select select_biased sync thread time traced watch",
+    ),
     (
         "tracing",
         "Instrument Level Span Value debug debug_span enabled error error_span event event_enabled field info \
