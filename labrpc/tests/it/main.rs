@@ -14,9 +14,11 @@ mod network;
 mod nodes;
 mod outside;
 mod priorities;
+mod select;
 mod stalls;
 mod threads;
 mod timers;
+mod warnings;
 
 use std::time::Duration;
 
