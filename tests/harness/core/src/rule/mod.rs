@@ -249,6 +249,7 @@ rules! {
     NO_POLLING = performance("threads wait without polling", "");
     CRASH_AT_ANY_MOMENT = safety("a server can crash at any moment", "");
     REPEATABLE = safety("a run is a function of its seed", "");
+    WORKS_ON_REAL_THREADS = contract("locks and channels are used as real threads allow", "").of_kind(Kind::Advisory);
     STAGE_WRITTEN = Rule::new(Class::NotStarted, "every function of the stage is implemented", "");
     PAPERS_MESSAGES = Rule::new(Class::NotJudged, "scripted peers support only the paper's messages", "");
     KIT = Rule::new(Class::KitFault, "the kit itself", "");

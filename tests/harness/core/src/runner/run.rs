@@ -17,7 +17,9 @@ use parking_lot::Mutex;
 use super::kit_panics;
 use super::report::StoredFailure;
 use super::scenario::Scenario;
-use super::simulator_failure::{is_self_deadlock, violation_of, violation_of_limit, violation_of_run};
+use super::simulator_failure::{
+    is_self_deadlock, violation_of, violation_of_limit, violation_of_run, violation_of_warning,
+};
 use super::unwritten::not_started;
 use crate::context::{Context, Outputs};
 use crate::fault_selection::FaultSelection;
@@ -223,13 +225,17 @@ pub(super) fn simulate(
         })
     }));
     let found = outputs.violation.lock().take();
-    let warnings = outputs.warnings.take();
+    let mut warnings = outputs.warnings.take();
     let mut metrics = mem::take(&mut *outputs.metrics.lock());
     metrics.extend(outputs.probes.take());
     let faults = mem::take(&mut *outputs.faults.listed.lock());
     let mut trace = outputs.take_trace();
     match report {
         Ok((Report { outcome, trace_hash, virtual_time, steps, nodes, .. }, diagnostics)) => {
+            if let Some(warning) = diagnostics.warnings.first() {
+                let place = warnings.partition_point(|earlier| earlier.at <= warning.at);
+                warnings.insert(place, violation_of_warning(warning));
+            }
             let is_self_deadlock = outcome.as_ref().is_err_and(is_self_deadlock);
             let outcome = outcome.map(|()| metrics).map_err(|failure| {
                 let violation = found.unwrap_or_else(|| violation_of_run(&failure, &diagnostics, &nodes));

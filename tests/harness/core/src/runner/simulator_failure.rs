@@ -2,12 +2,19 @@
 
 use labgrading::{Owner, Unwritten};
 use labrpc::limits::Overrun;
-use labrpc::{Cause, Diagnostics, Failure, NodeId};
+use labrpc::{Cause, Diagnostics, Failure, NodeId, Warning};
 
 use crate::nodes::server_of;
 use crate::rule;
 use crate::source_files::{is_students, owner_of};
 use crate::violation::{Details, Violation, blocking_line};
+
+/// The tolerated violation for code that works only in the simulator.
+pub(super) fn violation_of_warning(warning: &Warning) -> Violation {
+    let violation =
+        Violation::new(rule::WORKS_ON_REAL_THREADS, "the code also works as a real cluster", warning);
+    Violation { at: warning.at, ..violation.at_line(Some(&warning.line)) }
+}
 
 /// The violation for a failure that the simulator itself reports. `node` is that of the failed thread, if any.
 pub(super) fn violation_of(failure: &Failure, node: Option<NodeId>) -> Violation {

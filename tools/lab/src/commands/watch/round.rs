@@ -67,6 +67,12 @@ impl<'a> Round<'a> {
         // Checkpoints are ranked against each other, so they are published together. A long test is news on its own.
         let mut stored = Ok(());
         let mut grades = runner::all(&self.tests, &binaries, seeds, |grade| {
+            for (rule, warning) in grade.identified_warnings() {
+                // No test ever fails for this, so a learner would first meet it in a real cluster.
+                if rule == "WORKS_ON_REAL_THREADS" {
+                    publish(Update::Warnings(vec![warning.seen]));
+                }
+            }
             if stored.is_ok() && !grade.test.is_checkpoint {
                 stored = self.store(&binaries, &Grades(vec![grade.clone()])).map(publish);
             }
