@@ -5,6 +5,9 @@ use std::path::{Path, PathBuf};
 use lab::Error;
 use labworktree::{below, readable};
 
+/// The path of the bug collection within the kit.
+pub(crate) const BUGS: &str = "staff/bugs";
+
 /// The path of the variants folder within the kit.
 pub(crate) const VARIANTS: &str = "staff/variants";
 

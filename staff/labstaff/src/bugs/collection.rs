@@ -22,13 +22,10 @@ use labgrading::{Catalog, Class};
 use labworktree::Overlay;
 
 use super::builder::Builder;
-use super::design::{Design, models};
-use super::patch::{Patch, Sources, patches_in};
+use super::design::design_with;
+use super::patch::{Patch, patches_in};
 use super::{golden, warnings};
-use crate::folder::{VARIANTS, entries, name_of};
-
-/// The path of the bug collection within the kit.
-pub(super) const BUGS: &str = "staff/bugs";
+use crate::folder::{BUGS, entries, name_of};
 
 /// An incorrect implementation. The fields mirror its patch header.
 #[derive(Clone, Debug)]
@@ -107,30 +104,13 @@ impl Bug {
 
     /// The files with the bug applied.
     pub(super) fn overlay(&self, kit: &Kit) -> Result<Overlay, Error> {
-        self.design_with(kit, self.patch.apply(kit)?)
+        design_with(kit, &self.patch, self.patch.apply(kit)?)
     }
 
     /// The files of its design, without the bug.
     pub(super) fn unpatched(&self, kit: &Kit) -> Result<Overlay, Error> {
-        self.design_with(kit, self.patch.apply_bases(kit)?)
+        design_with(kit, &self.patch, self.patch.apply_bases(kit)?)
     }
-
-    fn design_with(&self, kit: &Kit, patched: Sources) -> Result<Overlay, Error> {
-        match design_folder(kit, &self.patch)? {
-            Some(folder) => Design::at(kit, &folder)?.overlay(kit, Some(&self.stage), patched),
-            None => Ok(patched.into_iter().collect()),
-        }
-    }
-}
-
-/// The folder named by a patch's `on` header, relative to the kit.
-pub(super) fn design_folder(kit: &Kit, patch: &Patch) -> Result<Option<PathBuf>, Error> {
-    let Ok(name) = patch.field("on") else { return Ok(None) };
-    let beside = patch.path.strip_prefix(kit.root()).unwrap_or(&patch.path).with_file_name(name);
-    let model = models(kit).find_map(|(model, folder)| (model == name).then_some(folder));
-    let candidates = [Path::new(VARIANTS).join(name), beside, Path::new(BUGS).join(name)];
-    let folder = candidates.into_iter().chain(model).find(|folder| kit.root().join(folder).is_dir());
-    folder.map(Some).ok_or_else(|| patch.error(format!("there is no design called '{name}'")))
 }
 
 /// A file that is not a valid bug, with the reason.

@@ -12,7 +12,8 @@ use lablauncher::code::reference_of;
 use labrelease::student_kit::ANSWERS;
 use labworktree::Overlay;
 
-use super::patch::{Sources, read_sources};
+use super::patch::{Patch, Sources, read_sources};
+use crate::folder::{BUGS, VARIANTS};
 
 /// The model solution of each lab that has one, as a design: its name, such as `model_raft`, and its folder.
 pub(super) fn models(kit: &Kit) -> impl Iterator<Item = (String, PathBuf)> {
@@ -29,6 +30,24 @@ pub(crate) fn model_solution(kit: &Kit) -> Result<Overlay, Error> {
         all.without.extend(overlay.without);
     }
     Ok(all)
+}
+
+/// The folder named by a patch's `on` header, relative to the kit.
+pub(super) fn design_folder(kit: &Kit, patch: &Patch) -> Result<Option<PathBuf>, Error> {
+    let Ok(name) = patch.field("on") else { return Ok(None) };
+    let beside = patch.path.strip_prefix(kit.root()).unwrap_or(&patch.path).with_file_name(name);
+    let model = models(kit).find_map(|(model, folder)| (model == name).then_some(folder));
+    let candidates = [Path::new(VARIANTS).join(name), beside, Path::new(BUGS).join(name)];
+    let folder = candidates.into_iter().chain(model).find(|folder| kit.root().join(folder).is_dir());
+    folder.map(Some).ok_or_else(|| patch.error(format!("there is no design called '{name}'")))
+}
+
+/// The design that a patch is for, with these `patched` files.
+pub(super) fn design_with(kit: &Kit, patch: &Patch, patched: Sources) -> Result<Overlay, Error> {
+    match design_folder(kit, patch)? {
+        Some(folder) => Design::at(kit, &folder)?.overlay(kit, patch.stage(), patched),
+        None => Ok(patched.into_iter().collect()),
+    }
 }
 
 pub(super) struct Design {

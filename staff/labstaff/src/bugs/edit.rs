@@ -9,7 +9,7 @@ use lab::terminal::put;
 use labgrading::Catalog;
 use lablauncher::code::REFERENCE;
 
-use super::collection::design_folder;
+use super::design::design_folder;
 use super::patch::{Patch, Sources, read_sources};
 use super::selection::{Selection, Subject};
 

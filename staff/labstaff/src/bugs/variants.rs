@@ -30,7 +30,7 @@ use labrelease::student_kit::ANSWERS;
 use labworktree::Overlay;
 
 use super::builder::Builder;
-use super::design::{Design, models};
+use super::design::{Design, design_folder, design_with, models};
 use super::outcome::Outcome;
 use super::patch::{Patch, Sources, patches_in, read_sources};
 use super::warnings;
@@ -83,7 +83,7 @@ impl Variant {
         match &self.source {
             Source::Reference => Ok(Overlay::default()),
             Source::Folder(folder) => Design::at(kit, folder)?.overlay(kit, None, Sources::new()),
-            Source::Patch(patch) => Ok(patch.apply(kit)?.into_iter().collect()),
+            Source::Patch(patch) => design_with(kit, patch, patch.apply(kit)?),
         }
     }
 
@@ -113,9 +113,14 @@ impl Variant {
     /// The stages that may end as "not started". A Raft or service written from scratch may lack the optional
     /// extensions of the required labs. Everything else is complete, like the reference and the model solution.
     pub(super) fn optional_stages<'a>(&self, catalog: &'a Catalog, kit: &Kit) -> Result<Vec<&'a str>, Error> {
-        let is_from_scratch = match &self.source {
-            Source::Folder(folder) => !folder.starts_with(ANSWERS) && Design::at(kit, folder)?.is_whole,
-            _ => false,
+        let design = match &self.source {
+            Source::Reference => None,
+            Source::Folder(folder) => Some(folder.clone()),
+            Source::Patch(patch) => design_folder(kit, patch)?,
+        };
+        let is_from_scratch = match design {
+            Some(folder) => !folder.starts_with(ANSWERS) && Design::at(kit, &folder)?.is_whole,
+            None => false,
         };
         let extensions =
             catalog.stages.iter().filter(|stage| stage.is_further && !is_optional_lab(catalog, stage.lab()));
