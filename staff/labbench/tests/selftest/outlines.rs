@@ -192,7 +192,7 @@ fn the_arms_of_a_select_are_outlined_like_those_of_a_match() {
     assert_eq!(
         rows(|server| server.selects(None))[2..],
         [
-            "choose! takes the arm `default(Duration::from_millis(5))`; timed out after 5.0 ms",
+            "choose! takes the arm `default(Duration::from_millis(5))`; waited 5.0 ms",
             "self.state.lock().term += 1 term: 4 -> 5"
         ]
     );

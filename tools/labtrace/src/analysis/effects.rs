@@ -59,15 +59,10 @@ pub(super) fn of<'a>(trace: &'a Trace, steps: &Steps<'_>, end: Duration) -> Vec<
             execution.activations.iter().rfind(|one| one.thread == wait.thread && one.at <= wait.since)?.id
                 == at.activation;
         // A timeout begins just before its wait.
-        is_own.then(|| {
-            (
-                *at,
-                Effect::Other(format!(
-                    "timed out after {}",
-                    span(until - wait.since + Duration::from_micros(1))
-                )),
-            )
-        })
+        let length = span(until - wait.since + Duration::from_micros(1));
+        // In a select, the time may also have been up for a ticker. The arm says which.
+        let verb = if wait.kind == WaitKind::Select { "waited" } else { "timed out after" };
+        is_own.then(|| (*at, Effect::Other(format!("{verb} {length}"))))
     });
     effects.extend(timeouts);
     let known = trace.events.partition_point(|event| event.at <= end);
