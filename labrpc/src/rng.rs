@@ -22,6 +22,7 @@ pub fn next_u64() -> u64 {
 ///
 /// If `range` is empty.
 #[track_caller]
+#[doc(alias("random_range", "gen_range"))]
 pub fn range(range: Range<u64>) -> u64 {
     assert!(range.start < range.end, "rng::range needs a non-empty range, got {range:?}");
     with_stream(|stream| stream.range(range))
@@ -39,6 +40,7 @@ pub fn duration(range: Range<Duration>) -> Duration {
 }
 
 /// Returns true with probability `p`.
+#[doc(alias("random_bool", "gen_bool"))]
 pub fn chance(p: f64) -> bool {
     with_stream(|stream| stream.chance(p))
 }

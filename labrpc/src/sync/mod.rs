@@ -4,6 +4,7 @@
 //! simulation, a blocked thread yields to others. Outside, they delegate to parking_lot.
 
 mod condvar;
+mod mapped;
 mod mutex;
 mod rwlock;
 mod serialized;
@@ -11,6 +12,7 @@ mod timed;
 mod watch;
 
 pub use self::condvar::{Condvar, WaitTimeoutResult};
+pub use self::mapped::{MappedMutexGuard, MappedRwLockReadGuard, MappedRwLockWriteGuard};
 pub use self::mutex::{Mutex, MutexGuard};
 pub use self::rwlock::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 pub use std::sync::{Arc, Weak};

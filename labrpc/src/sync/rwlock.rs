@@ -268,7 +268,22 @@ impl<T: ?Sized> Deref for RwLockReadGuard<'_, T> {
     }
 }
 
-impl<T: ?Sized> RwLockWriteGuard<'_, T> {
+impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
+    /// Turns the guard into one for reading, without letting a writer in. Call it as `RwLockWriteGuard::downgrade(guard)`.
+    #[track_caller]
+    #[expect(unsafe_code)]
+    pub fn downgrade(guard: Self) -> RwLockReadGuard<'a, T> {
+        guard.access(AccessKind::Release);
+        let guard = std::mem::ManuallyDrop::new(guard);
+        // SAFETY: the guard is not dropped, so each field is moved out once.
+        let writer = unsafe { std::ptr::read(&guard.inner) };
+        let hold = Hold { ..guard._hold };
+        if let Some(kernel) = kernel::current() {
+            hold.waiters.wake_all(&kernel);
+        }
+        RwLockReadGuard { inner: parking_lot::RwLockWriteGuard::downgrade(writer), _hold: hold }
+    }
+
     #[track_caller]
     #[expect(unsafe_code)]
     fn access(&self, kind: AccessKind) {

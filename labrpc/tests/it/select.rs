@@ -21,7 +21,7 @@ fn a_select_completes_one_operation_if_its_sender_crashes() {
                         start_plain(&world, node, move || {
                             thread::spawn(move || {
                                 thread::sleep(ms(sender_delay));
-                                select! { send(theirs, thread::sleep(ms(10))) -> _ => confirm.send(()) }
+                                select! { send(theirs, { thread::sleep(ms(10)); 1 }) -> _ => confirm.send(1) }
                             });
                         });
                         let theirs = receiver.clone();
@@ -37,7 +37,7 @@ fn a_select_completes_one_operation_if_its_sender_crashes() {
                         let sent = confirmed.try_recv().ok();
                         assert!(sent.is_some() || (crash_at < 45 && receiver.is_empty()));
                         assert_eq!(received.join().unwrap(), sent);
-                        assert_eq!(sender.try_send(()).is_ok(), capacity == 1);
+                        assert_eq!(sender.try_send(2).is_ok(), capacity == 1);
                     });
                 }
             }

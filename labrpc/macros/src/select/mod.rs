@@ -13,7 +13,7 @@
 //!         match operation.index() { 0 => result_0 = Some(operation.recv(&end_0)), ... }
 //!     }
 //! }
-//! if let Some(result) = result_0 { let PATTERN = result; ARM } else { DEFAULT }
+//! if let Some(result) = result_0 { match result { PATTERN => ARM } } else { DEFAULT }
 //! ```
 
 mod parse;
@@ -56,7 +56,7 @@ pub(crate) fn expand(input: TokenStream, is_biased: bool) -> TokenStream {
             #index => #result = ::core::option::Option::Some(operation.#method(&#end, #message)),
         });
         bodies.push(quote_spanned! {hidden=>
-            if let ::core::option::Option::Some(result) = #result { let #pattern = result; #body } else
+            if let ::core::option::Option::Some(result) = #result { match result { #pattern => #body } } else
         });
         results.push(result);
     }
@@ -66,7 +66,7 @@ pub(crate) fn expand(input: TokenStream, is_biased: bool) -> TokenStream {
         Some(None) => quote_spanned!(hidden=> select.try_select().ok()),
         // The statement ends any temporary guard before the wait begins.
         Some(Some(timeout)) => {
-            quote_spanned!(hidden=> { let limit = #timeout; select.select_timeout(limit).ok() })
+            quote_spanned!(hidden=> { let limit: ::core::time::Duration = #timeout; select.select_timeout(limit).ok() })
         }
     };
     let otherwise = default.map_or(quote!(::core::unreachable!()), |Arm { body, .. }| quote!(#body));
@@ -85,6 +85,7 @@ pub(crate) fn expand(input: TokenStream, is_biased: bool) -> TokenStream {
                 }
             }
         }
-        #(#bodies)* { #otherwise }
+        // Outside the arm of a `match`, the compiler would warn of a body's braces.
+        #(#bodies)* { match () { () => #otherwise } }
     }}
 }

@@ -60,7 +60,7 @@ fn an_arm_changes_what_its_channel_was_borrowed_from() {
 fn arms_have_many_forms() {
     let (sender, receiver) = unbounded::<Box<dyn Fn() -> u32 + Send>>();
     let shared = Arc::new(receiver);
-    let absent: Option<&Receiver<()>> = None;
+    let absent: Option<&Receiver<()>> = [].first();
     // These are names that the macro uses too.
     let result = 7;
     let operation = 1;

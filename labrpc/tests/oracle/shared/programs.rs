@@ -6,7 +6,7 @@ use std::time::Duration;
 use labrpc::{Purpose, Stream};
 
 use super::channel::{self, Receiver, Select, Sender, select, select_biased};
-use super::sync::{Mutex, RwLock};
+use super::sync::{Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use super::time::Instant;
 use super::{LONG, new_channel};
 
@@ -193,7 +193,7 @@ impl<'a> Program<'a> {
     fn lock(&mut self, mutex: &'a Mutex<usize>, rwlock: &'a RwLock<usize>) -> String {
         let limit = self.limit();
         let deadline = Instant::now() + limit;
-        match self.draw(22) {
+        match self.draw(28) {
             0 if !mutex.is_locked() => step!(std::mem::replace(&mut *mutex.lock(), self.draw(9))),
             1 => step!(self.keep(mutex.try_lock())),
             2 => step!(self.keep(mutex.try_lock_for(limit))),
@@ -210,6 +210,16 @@ impl<'a> Program<'a> {
             13 => step!(self.keep(rwlock.try_write())),
             14 => step!(self.keep(rwlock.try_write_for(limit))),
             15 => step!(self.keep(rwlock.try_write_until(deadline))),
+            16 => step!(self.keep(rwlock.try_write().map(RwLockWriteGuard::downgrade))),
+            17 => step!(
+                self.keep(rwlock.try_read().map(|guard| RwLockReadGuard::map(guard, std::slice::from_ref)))
+            ),
+            18 => step!(
+                rwlock.try_write().map(|guard| RwLockWriteGuard::map(guard, std::slice::from_mut)[0] += 1)
+            ),
+            19 => {
+                step!(self.keep(mutex.try_lock().map(|guard| MutexGuard::map(guard, std::slice::from_mut))))
+            }
             _ => step!(self.guards.pop()),
         }
     }
