@@ -290,7 +290,7 @@ fn applying_an_answer_backs_up_a_module_that_is_a_folder() {
     assert_eq!(read(&kit.join("labkv/src/server.rs")), server);
 
     // What the new code cannot pass would otherwise count as a regression.
-    let grades = read(&kit.join("target/lab/status.json"));
+    let grades = read(&kit.join(".raftlab/progress.json"));
     assert!(grades.contains("2a::fault_storm") && grades.contains("2b::applies_in_order"), "{grades}");
     assert!(
         ["2b::refused_by_later_term", "2b::fault_storm", "2c::", "3a::"]
@@ -301,6 +301,35 @@ fn applying_an_answer_backs_up_a_module_that_is_a_folder() {
 
     assert!(apply(kit, &["2b", "2"]).starts_with("Your files already have"));
     assert!(!kit.join(".raftlab/backups/2").exists());
+    assert_eq!(
+        listing(&kit.join(".raftlab/backups/1")),
+        ["labraft/src/raft/log.rs", "labraft/src/raft/mod.rs"]
+    );
+
+    fs::write(kit.join(RAFT), "// Later work.").expect("it can be written");
+    expect(kit, &["answer", "--undo"], 0, "is in .raftlab/backups/2");
+    assert_eq!(read(&kit.join(".raftlab/backups/2").join(RAFT)), "// Later work.");
+    assert!(!kit.join(RAFT).exists());
+    for (name, text) in own {
+        assert_eq!(read(&kit.join("labraft/src/raft").join(name)), text);
+    }
+    expect(kit, &["answer", "--undo"], 2, "there is no `answer --apply` to undo");
+}
+
+#[test]
+fn an_applied_answer_is_remembered() {
+    let folder = kit(&WITH_ANSWERS);
+    let kit = folder.path();
+    apply(kit, &["2d"]);
+    let said = apply(kit, &["3b"]);
+    assert!(!said.contains("edited") && !said.contains("Your versions"), "{said}");
+    expect(kit, &["answer"], 0, "// The answer to task 1 of 4A");
+    assert!(apply(kit, &["2a"]).contains("these finished stages: 2B, 2C, 2D."));
+    expect(kit, &["answer"], 0, "// The answer to task 1 of 2B");
+    for next in ["4A", "3A", "2A"] {
+        expect(kit, &["answer", "--undo"], 0, "Restored your files");
+        expect(kit, &["answer"], 0, &format!("// The answer to task 1 of {next}"));
+    }
 }
 
 #[test]
@@ -322,7 +351,7 @@ fn applying_an_answer_names_a_change_to_a_later_lab() {
         said.contains("labkv/src/server.rs stays as it is") && said.contains("cargo lab answer 2f 8"),
         "{said}"
     );
-    assert!(said.ends_with("cargo lab watch 2f\n"), "{said}");
+    assert!(said.ends_with("cargo lab watch\n"), "{said}");
 }
 
 #[test]

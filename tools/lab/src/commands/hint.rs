@@ -50,10 +50,7 @@ struct Topic {
 /// Shows the hints already revealed for the test, task or stage `name` (or for the next step), plus one more.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, name: Option<&str>) -> Result<(), Error> {
     let last = saved_grades::read(kit)?;
-    let request = match name {
-        Some(name) => Some(find(catalog, &last, &name.to_lowercase()).ok_or_else(|| catalog.unknown(name))?),
-        None => Work::read(catalog, kit, &last, &[Code::STUDENT])?.test().map(Request::Obstacle),
-    };
+    let request = request(catalog, kit, &last, name)?;
     let is_in_the_way = |lab: &str| match request {
         Some(Request::Obstacle(test)) => up_to_lab(test.lab()).iter().any(|needed| needed.id == lab),
         request => request.is_none(),
@@ -72,6 +69,19 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, name: Option<&str>) -> Result<()
         (None, None) => put("No test failed when it was last graded, so there are no more hints.\n"),
     }
     Ok(())
+}
+
+/// What the command is asked about. `None` if it has no `name`, and no step is left.
+pub(super) fn request<'a>(
+    catalog: &'a Catalog,
+    kit: &Kit,
+    last: &SavedGrades,
+    name: Option<&str>,
+) -> Result<Option<Request<'a>>, Error> {
+    Ok(match name {
+        Some(name) => Some(find(catalog, last, &name.to_lowercase()).ok_or_else(|| catalog.unknown(name))?),
+        None => Work::read(catalog, kit, last, &[Code::STUDENT])?.position().test.map(Request::Obstacle),
+    })
 }
 
 /// Reveals one more hint, and returns all so far.

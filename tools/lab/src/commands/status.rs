@@ -16,13 +16,17 @@ use crate::terminal::{self, Size, put};
 ///
 /// If the grades or the student's files cannot be read.
 pub fn status(catalog: &Catalog, kit: &Kit, codes: &[Code]) -> Result<u8, Error> {
+    put(text(catalog, kit, codes, screen())?);
+    Ok(PASSED)
+}
+
+pub(super) fn text(catalog: &Catalog, kit: &Kit, codes: &[Code], size: Size) -> Result<String, Error> {
     let last = saved_grades::read(kit)?;
     let work = Work::read(catalog, kit, &last, codes)?;
     let note =
         if work.has_old_grades() { "Some of these results are older than your last edit.\n" } else { "" };
     let next = format!("{note}{}", work.describe(""));
-    put(show::status(catalog, &last, work.test(), |stage| work.is_given(stage), &next, screen()));
-    Ok(PASSED)
+    Ok(show::status(catalog, &last, work.position().test, |stage| work.author(stage), &next, size))
 }
 
 /// The size to fit. A file or a pipe is unlimited, unless `COLUMNS` asks for a terminal's layout.

@@ -13,7 +13,7 @@ use crate::error::Error;
 use crate::exit::{FAILED, PASSED};
 use crate::kit::{Code, Kit, ungraded};
 use crate::run::grade::{Grade, Grades, is_reportable};
-use crate::run::next_step::{Work, choose, set_focus};
+use crate::run::next_step::{Work, choose};
 use crate::run::runner;
 use crate::run::saved_grades::{self, SavedGrades};
 use crate::show::{Reports, libtest};
@@ -164,11 +164,11 @@ pub(super) fn grade_and_save(
     }
     grades.keep_traces(kit)?;
     if code.is_students() {
-        set_focus(kit, None)?;
         let (last, changes) = saved_grades::update(catalog, kit, &binaries, &grades)?;
+        let mut work = Work::read(catalog, kit, &last, &[code])?;
+        work.follow_report(kit, grades.reportable(chosen).and(chosen))?;
         if matches!(format, Format::Text(_)) {
-            let next = Work::read(catalog, kit, &last, &[code])?
-                .describe_after(grades.reportable(chosen).and(chosen), code.suffix);
+            let next = work.describe(code.suffix);
             let width = terminal::width();
             put(format_args!("\n{}{}", show::changes(&changes, CHANGES_SHOWN, width), fitted(&next, width)));
         }

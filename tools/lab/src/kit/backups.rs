@@ -1,4 +1,4 @@
-//! Copies of the edited files that `cargo lab update`, `doctor --restore` and `answer --apply` replace.
+//! Copies of the edited files that `cargo lab update`, `doctor --restore` and `answer` replace.
 //!
 //! They are kept in `.raftlab`, which is not built, submitted or committed. Beside the originals, they would count as
 //! changes to the kit.
@@ -10,7 +10,11 @@ use crate::error::Error;
 use crate::os::transaction::{self, Change};
 
 /// The folder with one numbered subfolder for each command that has replaced edited files.
-const BACKUPS: &str = ".raftlab/backups";
+pub(crate) const BACKUPS: &str = ".raftlab/backups";
+
+/// Hides `.raftlab` from Git, even if the kit's own `.gitignore` has been edited. It is outside the backups, so copying
+/// one back cannot replace that file.
+const IGNORE: &str = ".raftlab/.gitignore";
 
 /// Applies `changes` to the kit at `root`, and in the same transaction copies the `edited` files into a new folder.
 /// Returns that folder, unless there were no such files.
@@ -19,13 +23,9 @@ const BACKUPS: &str = ".raftlab/backups";
 ///
 /// If a file cannot be read or written. The kit is then unchanged.
 pub(crate) fn apply(root: &Path, changes: &[Change<'_>], edited: &[&str]) -> Result<Option<PathBuf>, Error> {
-    if edited.is_empty() {
-        return transaction::apply(root, changes).map(|()| None);
-    }
     let mut folders = (1_u64..).map(|number| format!("{BACKUPS}/{number}"));
     let folder = folders.find(|folder| !root.join(folder).exists()).expect("the range is endless");
-    // The kit's own .gitignore may have been edited.
-    let mut copies = vec![(format!("{folder}/.gitignore"), b"*\n".to_vec())];
+    let mut copies = Vec::new();
     for path in edited {
         let file = root.join(path);
         let content = fs::read(&file).map_err(|error| Error::file("read", &file, &error))?;
@@ -33,6 +33,10 @@ pub(crate) fn apply(root: &Path, changes: &[Change<'_>], edited: &[&str]) -> Res
     }
     // The copies come first, in case the process is killed.
     let copies = copies.iter().map(|(path, content)| (path.as_str(), Some(content.as_slice())));
-    transaction::apply(root, &Vec::from_iter(copies.chain(changes.iter().copied())))?;
-    Ok(Some(root.join(folder)))
+    let mut all: Vec<Change<'_>> = copies.chain(changes.iter().copied()).collect();
+    if all.iter().any(|(path, _)| path.starts_with(".raftlab/")) && !root.join(IGNORE).exists() {
+        all.insert(0, (IGNORE, Some(b"*\n")));
+    }
+    transaction::apply(root, &all)?;
+    Ok((!edited.is_empty()).then(|| root.join(folder)))
 }

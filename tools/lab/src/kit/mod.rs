@@ -1,6 +1,7 @@
 //! The kit on this machine: its folder, and the code in it that can be graded.
 
 pub mod answers;
+pub(crate) mod applied;
 pub(crate) mod backups;
 pub(crate) mod chapters;
 pub(crate) mod checksums;

@@ -1,4 +1,4 @@
-//! Atomic file writes: an interruption never leaves a file half-written.
+//! The kit's own files on disk. Writes are atomic: an interruption never leaves a file half-written.
 //!
 //! These functions replace any file. For a path that the user has named, use [`output`](super::output).
 
@@ -8,11 +8,21 @@ use std::path::Path;
 use std::time::Duration;
 
 use laboutput::write_atomically;
+use serde::de::DeserializeOwned;
 
 use crate::error::Error;
 
 /// The resolution of modification times on the coarsest file system, FAT.
 pub(crate) const TIME_RESOLUTION: Duration = Duration::from_secs(2);
+
+/// Reads a JSON file with a command's state. A file that is missing or corrupt is treated as empty.
+pub(crate) fn read_state<T: DeserializeOwned + Default>(file: &Path) -> Result<T, Error> {
+    match fs::read(file) {
+        Ok(content) => Ok(serde_json::from_slice(&content).unwrap_or_default()),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(T::default()),
+        Err(error) => Err(Error::file("read", file, &error)),
+    }
+}
 
 /// Writes a file, creating its folder if necessary. The previous version stays intact until the new one is complete.
 ///

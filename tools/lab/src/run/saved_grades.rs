@@ -1,10 +1,10 @@
-//! The latest grade of each test, saved between commands.
+//! The latest grade of each test, and which tests have ever passed, saved between commands.
 //!
-//! The file is in cargo's target folder, so `cargo clean` removes it.
+//! The file is in cargo's target folder, so `cargo clean` removes it. `answer --apply` and `--undo` must replace the
+//! progress in one transaction with the student's files, but the target folder may be on another disk. So they begin a
+//! new epoch, whose starting point is inside the kit. The target folder's grades count only if they are of that epoch.
 
-use std::collections::BTreeMap;
-use std::fs;
-use std::io::ErrorKind;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use labgrading::{Catalog, Class, Evidence, Stage, Test, Unwritten};
@@ -16,7 +16,7 @@ use crate::error::Error;
 use crate::kit::tasks::{can_pass_early, due_task};
 use crate::kit::todos::{self, Todo};
 use crate::kit::{Code, Kit};
-use crate::os::disk;
+use crate::os::{disk, nonce};
 use crate::run::binaries::Binaries;
 use crate::run::grade::{Grade, Grades};
 use crate::students;
@@ -26,6 +26,12 @@ use crate::students;
 pub(crate) struct SavedGrades {
     /// Keyed by test ID.
     pub(crate) tests: BTreeMap<String, SavedGrade>,
+    /// The tests that have passed since their task was started, or whose code an applied answer has supplied.
+    #[serde(default)]
+    ever_passed: BTreeSet<String>,
+    /// Empty until an answer is applied.
+    #[serde(default)]
+    pub(crate) epoch: String,
     /// The stage that was completed last. Missing in files written by older kits.
     #[serde(default)]
     completion: Option<Completion>,
@@ -75,16 +81,6 @@ pub(crate) struct SavedGrade {
     /// For a test that reached a `todo!`, the rest of its report. Missing in files written by older kits.
     #[serde(default)]
     pub(crate) notes: Vec<String>,
-    /// True if the test fails, but has passed on earlier code. Missing in files written by older kits.
-    #[serde(default)]
-    pub(crate) is_regression: bool,
-    /// True if the test passed before its task was started. Missing in files written by older kits.
-    #[serde(default)]
-    pub(crate) is_early: bool,
-    /// True if no other version of the code has got past the `todo!`s of earlier stages in this test. Missing in files
-    /// written by older kits.
-    #[serde(default)]
-    pub(crate) is_first_version: bool,
 }
 
 impl SavedGrade {
@@ -114,9 +110,6 @@ impl SavedGrade {
             leads: report.map(|report| report.leads.clone()).unwrap_or_default(),
             is_skipped: grade.run.is_skipped,
             notes: report.filter(|_| is_unwritten).map(after_summary).unwrap_or_default(),
-            is_regression: false,
-            is_early: false,
-            is_first_version: false,
         }
     }
 }
@@ -150,34 +143,48 @@ fn all_sources(kit: &Kit) -> Result<String, Error> {
 impl SavedGrades {
     /// Replaces the grades of these tests. Labs that were not built keep their old grades.
     pub(crate) fn add(&mut self, catalog: &Catalog, binaries: &Binaries, grades: &Grades) {
-        for grade in grades.0.iter().filter(|grade| is_built(binaries, grade)) {
-            self.insert(catalog, &grade.test, SavedGrade::of(grade, binaries.source(&grade.test)));
+        for (test, grade) in of_built_labs(binaries, grades) {
+            self.insert(catalog, test, grade);
         }
     }
 
-    /// Replaces a test's grade, and records whether the new one is a regression.
+    /// Replaces a test's grade.
     pub(crate) fn insert(&mut self, catalog: &Catalog, test: &Test, grade: SavedGrade) {
-        // A student who restores the stage's skeleton starts over.
-        let is_reset = grade.unwritten().is_some_and(|todo| todo.is_of(test.stage()));
-        let last = self.tests.get(&test.id);
-        let was_early = last.is_some_and(|last| last.is_early);
-        let is_regression = grade.is_open() && self.has_ever_passed(&test.id) && !is_reset && !was_early;
-        let is_early = !grade.is_open() && can_pass_early(test) && !self.is_task_started(catalog, test);
-        let is_first_version = last.is_none_or(|last| {
-            let was_blocked = last.unwritten().is_some_and(|todo| !todo.is_of(test.stage()));
-            was_blocked || (last.is_first_version && last.source == grade.source)
-        });
+        if grade.unwritten().is_some_and(|todo| todo.is_of(test.stage())) {
+            // A student who restores the stage's skeleton starts over.
+            self.ever_passed.remove(&test.id);
+        } else if !grade.is_open() && (!can_pass_early(test) || self.is_task_started(catalog, test)) {
+            self.note_as_written(&test.id);
+        }
         // A short run does not undo a longer one of the same code.
-        let passed = match last {
+        let passed = match self.tests.get(&test.id) {
             Some(last) if last.source == grade.source && !last.is_open() && !grade.is_open() => {
                 last.passed.max(grade.passed)
             }
             _ => grade.passed,
         };
-        self.tests.insert(
-            test.id.clone(),
-            SavedGrade { is_regression, is_early, is_first_version, passed, ..grade },
-        );
+        self.tests.insert(test.id.clone(), SavedGrade { passed, ..grade });
+    }
+
+    /// Records that a test's code is written, so that its next failure is a regression. This gives no points.
+    pub(crate) fn note_as_written(&mut self, id: &str) {
+        self.ever_passed.insert(id.into());
+    }
+
+    /// Forgets all about a test, so that its next failure is not a regression.
+    pub(crate) fn forget(&mut self, id: &str) {
+        self.tests.remove(id);
+        self.ever_passed.remove(id);
+    }
+
+    /// The same progress, as the content of [`EPOCH_START`].
+    pub(crate) fn in_new_epoch(self) -> SavedGrades {
+        SavedGrades { epoch: nonce(), ..self }
+    }
+
+    /// True for a checkpoint whose task has not been started, as far as the grades can tell.
+    pub(crate) fn is_of_new_task(&self, catalog: &Catalog, test: &Test) -> bool {
+        test.is_checkpoint && !self.is_task_started(catalog, test)
     }
 
     /// True if the task for which `test` is due has been started: a checkpoint that needs it has passed, now or earlier.
@@ -193,13 +200,28 @@ impl SavedGrades {
 
     /// True if the test has passed on some version of the code, or does not apply to the servers.
     pub(crate) fn has_ever_passed(&self, id: &str) -> bool {
-        self.tests.get(id).is_some_and(|last| !last.is_open() || last.is_regression)
+        !self.is_open(id) || self.ever_passed.contains(id)
     }
 
-    /// The same tests with the grades that `change` returns, if any.
-    pub(crate) fn filter_map(&self, change: impl Fn(&str, &SavedGrade) -> Option<SavedGrade>) -> SavedGrades {
-        let tests = self.tests.iter().filter_map(|(id, grade)| Some((id.clone(), change(id, grade)?)));
-        SavedGrades { tests: tests.collect(), completion: None }
+    /// True if the test did not pass when it was last graded, but has passed on earlier code.
+    pub(crate) fn is_regression(&self, id: &str) -> bool {
+        self.tests.get(id).is_some_and(SavedGrade::is_open) && self.ever_passed.contains(id)
+    }
+
+    /// True if the student has work to do for a test. Unlike [`SavedGrades::is_open`], false for an ungraded answer.
+    pub(crate) fn needs_work(&self, id: &str) -> bool {
+        !self.has_ever_passed(id) || self.is_regression(id)
+    }
+
+    /// True if each of the stage's tests has passed at some time.
+    pub(crate) fn is_written(&self, catalog: &Catalog, stage: &Stage) -> bool {
+        catalog.tests_of(&stage.id).all(|test| self.has_ever_passed(&test.id))
+    }
+
+    /// True if one of the stage's tests has been graded, or has its code from an answer.
+    pub(crate) fn is_begun(&self, stage: &str) -> bool {
+        let start = format!("{stage}::");
+        self.tests.keys().chain(&self.ever_passed).any(|id| id.starts_with(&start))
     }
 
     /// The IDs of the stages that were completed last, unless the student has edited a file since.
@@ -216,9 +238,10 @@ impl SavedGrades {
     fn newly_complete(&self, catalog: &Catalog, before: &SavedGrades) -> Vec<String> {
         let mut stages = Vec::new();
         for Stage { id, .. } in &catalog.stages {
-            let is_open = |saved: &SavedGrades| catalog.tests_of(id).any(|test| saved.is_open(&test.id));
+            let is_open = catalog.tests_of(id).any(|test| self.is_open(&test.id));
             let has_gained_seeds = before.lacks_seeds(catalog, id) && !self.lacks_seeds(catalog, id);
-            if !is_open(self) && (is_open(before) || has_gained_seeds) {
+            let needed_work = catalog.tests_of(id).any(|test| before.needs_work(&test.id));
+            if !is_open && (needed_work || has_gained_seeds) {
                 stages.push(id.clone());
             }
         }
@@ -248,9 +271,9 @@ impl SavedGrades {
         self.tests.get(id).is_none_or(|last| last.class != Some(Class::NotJudged))
     }
 
-    /// True if the stage counts: it is required, or it has been graded.
+    /// True if the stage counts: it is required, or it has been begun.
     pub(crate) fn counts(&self, stage: &Stage) -> bool {
-        !stage.is_further || self.of_stage(&stage.id).next().is_some()
+        !stage.is_further || self.is_begun(&stage.id)
     }
 
     /// The grades of a stage's tests.
@@ -272,17 +295,7 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
-    /// Compares `grades` with earlier ones. `todos` are those in the current files.
-    pub(crate) fn since(before: &SavedGrades, grades: &Grades, todos: &[Todo]) -> Changes {
-        let mut changes = Changes::default();
-        grades
-            .0
-            .iter()
-            .for_each(|grade| changes.add(before, &grade.test.id, &SavedGrade::of(grade, ""), todos));
-        changes
-    }
-
-    /// Like [`Changes::since`], for one more grade.
+    /// Compares one more grade with the earlier one. `todos` are those in the current files.
     pub(crate) fn add(&mut self, before: &SavedGrades, id: &str, grade: &SavedGrade, todos: &[Todo]) {
         match before.has_passed(id) {
             false if grade.class.is_none() => self.green.push(id.into()),
@@ -300,7 +313,19 @@ impl Changes {
 
 /// Reads the latest grades; empty if nothing has been graded yet.
 pub(crate) fn read(kit: &Kit) -> Result<SavedGrades, Error> {
-    read_note(kit, GRADES)
+    let stored: serde_json::Value = read_note(kit, GRADES)?;
+    let mut saved = SavedGrades::deserialize(&stored).unwrap_or_default();
+    if stored.get("ever_passed").is_none() {
+        // Older kits kept this in flags of each grade.
+        for (id, grade) in &saved.tests {
+            let flags = &stored["tests"][id];
+            if flags["is_regression"] == true || (!grade.is_open() && flags["is_early"] != true) {
+                saved.ever_passed.insert(id.clone());
+            }
+        }
+    }
+    let start: Option<SavedGrades> = disk::read_state(&kit.root().join(EPOCH_START))?;
+    Ok(start.filter(|start| start.epoch != saved.epoch).unwrap_or(saved))
 }
 
 /// Saves new grades. Returns all the latest grades, and the changes. Labs that were not built keep their old grades.
@@ -310,11 +335,23 @@ pub(crate) fn update(
     binaries: &Binaries,
     grades: &Grades,
 ) -> Result<(SavedGrades, Changes), Error> {
+    store(catalog, kit, of_built_labs(binaries, grades))
+}
+
+/// Like [`update`], for grades in the form in which they are saved.
+pub(crate) fn store(
+    catalog: &Catalog,
+    kit: &Kit,
+    grades: Vec<(&Test, SavedGrade)>,
+) -> Result<(SavedGrades, Changes), Error> {
     let before = read(kit)?;
-    let built = Grades(grades.0.iter().filter(|grade| is_built(binaries, grade)).cloned().collect());
-    let changes = Changes::since(&before, &built, &todos::remaining(kit)?);
+    let todos = todos::remaining(kit)?;
+    let mut changes = Changes::default();
     let mut status = before.clone();
-    status.add(catalog, binaries, grades);
+    for (test, grade) in grades {
+        changes.add(&before, &test.id, &grade, &todos);
+        status.insert(catalog, test, grade);
+    }
     let mut earlier = status.newly_complete(catalog, &before);
     if let Some(stage) = earlier.pop() {
         status.completion = Some(Completion { stage, earlier, source: all_sources(kit)? });
@@ -323,27 +360,20 @@ pub(crate) fn update(
     Ok((status, changes))
 }
 
-/// Deletes the grades of the tests for which `is_gone` holds, so that their next failure is not a regression.
-pub(crate) fn forget(kit: &Kit, is_gone: impl Fn(&str) -> bool) -> Result<(), Error> {
-    let kept = read(kit)?.filter_map(|id, grade| (!is_gone(id)).then(|| grade.clone()));
-    write_note(kit, GRADES, &kept)
-}
-
-fn is_built(binaries: &Binaries, grade: &Grade) -> bool {
-    !binaries.unbuilt.contains_key(grade.test.lab())
+fn of_built_labs<'a>(binaries: &Binaries, grades: &'a Grades) -> Vec<(&'a Test, SavedGrade)> {
+    let built = grades.0.iter().filter(|grade| !binaries.unbuilt.contains_key(grade.test.lab()));
+    built.map(|grade| (&grade.test, SavedGrade::of(grade, binaries.source(&grade.test)))).collect()
 }
 
 /// The file that stores the latest grades.
 const GRADES: &str = "status.json";
 
+/// The file in the kit that has the progress at the start of the current epoch.
+pub(crate) const EPOCH_START: &str = ".raftlab/progress.json";
+
 /// Reads one of the command's state files. A file that is missing, corrupt or from an older kit is treated as empty.
 pub(crate) fn read_note<T: DeserializeOwned + Default>(kit: &Kit, name: &str) -> Result<T, Error> {
-    let path = folder(kit).join(name);
-    match fs::read_to_string(&path) {
-        Ok(text) => Ok(serde_json::from_str(&text).unwrap_or_default()),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(T::default()),
-        Err(error) => Err(Error::file("read", &path, &error)),
-    }
+    disk::read_state(&folder(kit).join(name))
 }
 
 /// Writes one of the command's state files.
@@ -361,12 +391,29 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_flags_of_released_grades_say_which_tests_have_ever_passed() {
+        let folder = tempfile::tempdir().unwrap();
+        let kit = Kit::at(folder.path().into(), folder.path().join("target"));
+        let grade = |class: Option<&str>, flag: &str| serde_json::json!({"source": "", "class": class, "summary": "", "cause": "", "is_line": false, flag: true});
+        let released = serde_json::json!({"tests": {
+            "2a::passed": grade(None, "is_first_version"),
+            "2a::early": grade(None, "is_early"),
+            "2a::failed": grade(Some("safety"), "is_first_version"),
+            "2a::regressed": grade(Some("safety"), "is_regression"),
+        }});
+        write_note(&kit, GRADES, &released).unwrap();
+        let saved = read(&kit).unwrap();
+        assert_eq!(saved.tests.len(), 4);
+        assert_eq!(saved.ever_passed, ["2a::passed".into(), "2a::regressed".into()].into());
+    }
+
+    #[test]
     fn only_the_stage_whose_last_test_has_just_passed_is_newly_complete() {
         let catalog = students::sample_catalog();
         let passing = |stages: &[&str]| {
             let tests = catalog.tests.iter().filter(|test| stages.contains(&test.stage()));
             let tests = tests.map(|test| (test.id.clone(), SavedGrade::default())).collect();
-            SavedGrades { tests, completion: None }
+            SavedGrades { tests, ..SavedGrades::default() }
         };
         let complete = |before, now| passing(now).newly_complete(&catalog, &passing(before)).join(" ");
         assert_eq!(complete(&["2a", "2b"], &["2a", "2b", "3a"]), "3a");

@@ -82,8 +82,7 @@ impl Dashboard<'_> {
             let is_done = |test: &&Test| test.task > Some(task) || self.saved.has_ever_passed(&test.id);
             if current == Some(task) {
                 '>'
-            } else if tests().any(|test| grades.tests.get(&test.id).is_some_and(|grade| grade.is_regression))
-            {
+            } else if tests().any(|test| grades.is_regression(&test.id)) {
                 '!'
             } else if tests().all(is_done) {
                 '#'

@@ -10,6 +10,7 @@ use super::*;
 use crate::kit::Code;
 use crate::kit::todos::Todo;
 use crate::run::grade::{Grade, Grades, is_reportable};
+use crate::run::next_step::Author;
 use crate::run::process::{SeedRun, TestRun};
 use crate::run::saved_grades::{Changes, SavedGrade, SavedGrades};
 use crate::run::traces::PackedTrace;
@@ -219,7 +220,14 @@ fn the_progress_in_the_middle_of_a_stage() {
     }
     check(
         "screen-status",
-        &status(&catalog, &last, catalog.test("2b::resends"), |_| false, "Next: 2b::resends\n", Size::USUAL),
+        &status(
+            &catalog,
+            &last,
+            catalog.test("2b::resends"),
+            |_| Author::Student,
+            "Next: 2b::resends\n",
+            Size::USUAL,
+        ),
     );
     check(
         "screen-status-at-first",
@@ -227,13 +235,19 @@ fn the_progress_in_the_middle_of_a_stage() {
             &catalog,
             &SavedGrades::default(),
             catalog.tests.first(),
-            |_| false,
+            |_| Author::Student,
             "Next: 2a::vote_table\n",
             Size::USUAL,
         ),
     );
-    let with_raft =
-        status(&catalog, &SavedGrades::default(), None, |stage| stage.lab() == "2", "", Size::USUAL);
+    let with_raft = status(
+        &catalog,
+        &SavedGrades::default(),
+        None,
+        |stage| if stage.lab() == "2" { Author::Kit } else { Author::Student },
+        "",
+        Size::USUAL,
+    );
     assert_eq!(with_raft.matches("included in the kit").count(), 4, "{with_raft}");
 }
 
@@ -250,8 +264,14 @@ fn the_progress_leaves_room_for_cargo_and_the_prompt_in_every_stage() {
                 catalog.tests_of(&stage.id).map(|test| (test.id.clone(), remembered(result.clone()))),
             );
             for (current, lines) in [(first, 2), (first, 9), (first, 40), (None, 4)] {
-                let screen =
-                    status(&catalog, &last, current, |_| false, &"Next\n".repeat(lines), Size::USUAL);
+                let screen = status(
+                    &catalog,
+                    &last,
+                    current,
+                    |_| Author::Student,
+                    &"Next\n".repeat(lines),
+                    Size::USUAL,
+                );
                 let screen = anstream::adapter::strip_str(&screen).to_string();
                 assert!(screen.lines().count() <= 21, "{screen}");
                 assert!(screen.lines().all(|line| line.chars().count() <= WIDTH), "{screen}");
@@ -274,17 +294,18 @@ fn stages_that_do_not_fit_share_a_line() {
     let next = "Next: 4C\n      cargo lab replay\n      cargo lab hint\n";
     check(
         "screen-status-folded",
-        &status(&catalog, &last, catalog.tests_of("4c").next(), |_| false, next, Size::USUAL),
+        &status(&catalog, &last, catalog.tests_of("4c").next(), |_| Author::Student, next, Size::USUAL),
     );
 }
 
 #[test]
 fn a_test_gets_further_only_if_its_last_todo_is_gone() {
-    let (grades, id) = (grades(&sample_catalog()), "2b::sends_entries");
+    let id = "2b::sends_entries";
     let after = |last: SavedGrade, todos: &[Todo]| {
         let mut before = SavedGrades::default();
         before.tests.insert(id.to_owned(), last);
-        let changed = Changes { green: Vec::new(), ..Changes::since(&before, &grades, todos) };
+        let mut changed = Changes::default();
+        changed.add(&before, id, &remembered(outcome(id)), todos);
         anstream::adapter::strip_str(&changes(&changed, 1, WIDTH)).to_string()
     };
     let same = remembered(outcome(id));

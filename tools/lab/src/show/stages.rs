@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use labgrading::{Catalog, Class, Stage, Test};
 
 use crate::kit::FIRST_PAGE;
-use crate::run::next_step;
+use crate::run::next_step::{self, Author};
 use crate::run::saved_grades::{SavedGrade, SavedGrades};
 use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, cut, fitted, painted, wrapped};
 
@@ -29,15 +29,22 @@ pub(crate) fn status(
     catalog: &Catalog,
     last: &SavedGrades,
     chosen: Option<&Test>,
-    is_given: impl Fn(&Stage) -> bool,
+    author: impl Fn(&Stage) -> Author,
     next: &str,
     size: Size,
 ) -> String {
-    let (counting, optional): (Vec<&Stage>, Vec<&Stage>) =
-        catalog.stages.iter().partition(|stage| last.counts(stage));
     let current = chosen.and_then(|test| catalog.stage(test.stage()));
+    let (counting, optional): (Vec<&Stage>, Vec<&Stage>) = catalog
+        .stages
+        .iter()
+        .partition(|stage| last.counts(stage) || chosen.is_some_and(|test| test.stage() == stage.id));
     let is_first_run = last.tests.is_empty();
-    let welcome = current.filter(|_| is_first_run).map(|stage| welcome(catalog, stage)).unwrap_or_default();
+    let welcome = match current {
+        Some(stage) if !catalog.stages.iter().any(|stage| last.is_begun(&stage.id)) => {
+            welcome(catalog, stage)
+        }
+        _ => String::new(),
+    };
     let below = cut(&fitted(&format!("\n{welcome}{next}"), size.columns), size.rows / 2);
     let optional = fitted(&optional_line(&optional), size.columns);
     let room = size.rows.saturating_sub(ROWS_TAKEN + optional.lines().count() + below.lines().count());
@@ -49,12 +56,13 @@ pub(crate) fn status(
     let mut stages = String::new();
     for stage in shown {
         let heading = format!("{}  {}", stage.id.to_uppercase(), stage.title);
-        stages += &line(catalog, last, &heading, &[stage], is_given(stage));
+        stages += &line(catalog, last, &heading, &[stage], author(stage));
     }
     if !folded.is_empty() {
         let heading = format!("    {} other stages", folded.len());
-        let own = Vec::from_iter(folded.into_iter().filter(|stage| !is_given(stage)));
-        stages += &line(catalog, last, &heading, &own, own.is_empty());
+        let own: Vec<&Stage> =
+            folded.iter().copied().filter(|stage| author(stage) == Author::Student).collect();
+        stages += &line(catalog, last, &heading, &own, author(own.first().unwrap_or(&folded[0])));
     }
 
     let rest = Size { rows: room.saturating_sub(stages.lines().count()), ..size };
@@ -92,20 +100,25 @@ fn fold<'a>(
 }
 
 /// Formats the total score of `stages` as one line.
-fn line(catalog: &Catalog, last: &SavedGrades, heading: &str, stages: &[&Stage], is_given: bool) -> String {
+fn line(catalog: &Catalog, last: &SavedGrades, heading: &str, stages: &[&Stage], author: Author) -> String {
     let tests = stages.iter().flat_map(|stage| catalog.tests_of(&stage.id));
     let judged: Vec<&Test> = tests.filter(|test| last.is_judged(&test.id)).collect();
     let passed: Vec<&&Test> = judged.iter().filter(|test| last.has_passed(&test.id)).collect();
     let possible: u32 = judged.iter().map(|test| test.points).sum();
     let scored: u32 = passed.iter().map(|test| test.points).sum();
     let heading = painted(STRONG, format!("{heading:<34}"));
-    if passed.is_empty() && is_given {
-        return format!("{heading}  {}\n", painted(DULL, "included in the kit"));
+    let origin = match author {
+        Author::Kit if passed.is_empty() => painted(DULL, "  included in the kit"),
+        Author::Answer => painted(DULL, "  from the answer"),
+        _ => String::new(),
+    };
+    if passed.is_empty() && author != Author::Student {
+        return format!("{heading}{origin}\n");
     }
     let points = format!("{scored}/{possible}");
     let tests = format!("{}/{} tests", passed.len(), judged.len());
     let tests = if passed.len() == judged.len() { painted(GOOD, tests) } else { tests };
-    format!("{heading}  {points:>7} points  {tests}\n")
+    format!("{heading}  {points:>7} points  {tests}{origin}\n")
 }
 
 /// Tests that have not passed, probably for the same reason.

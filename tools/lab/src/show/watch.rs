@@ -6,12 +6,15 @@ use labtrace::report::Report;
 use super::changes;
 use super::warnings::and_more;
 use crate::kit::tasks::owning_task;
-use crate::run::next_step::offer_stages;
+use crate::run::next_step::{failure, offer_stages};
 use crate::run::saved_grades::{Changes, SavedGrades};
 use crate::terminal::{BAD, DULL, GOOD, STRONG, clipped, fitted, painted, rendered};
 
 /// The maximum number of changed tests to list.
 const CHANGES_SHOWN: usize = 4;
+
+/// The number of rows above a report that warnings may take.
+const WARNING_ROWS: usize = 6;
 
 const OUTDATED: &str = "Outdated: this is from before your last save. Your new code is being graded.";
 
@@ -74,7 +77,18 @@ impl WatchScreen<'_> {
             list if list.is_empty() => list,
             list => format!("\n\nTo start an optional stage, press its number:{list}"),
         };
-        fitted(&warnings, width) + self.with_banner(body, width).trim_end() + book + &offers
+        let main = self.with_banner(body, width).trim_end().to_owned() + book + &offers;
+        let warnings = fitted(&warnings, width);
+        // A failure must stay on the first screen.
+        let room = match self.body {
+            WatchBody::Report(_) => WARNING_ROWS,
+            _ if self.focus.is_some_and(|test| failure(&self.grades, test).is_some()) => 0,
+            _ => usize::MAX,
+        };
+        if warnings.lines().count() <= room {
+            return warnings + &main;
+        }
+        format!("There are warnings below. Press End to read them.\n{main}\n\n{}", warnings.trim_end())
     }
 
     fn with_banner(&self, body: &str, width: usize) -> String {

@@ -1,24 +1,23 @@
-//! `cargo lab answer --apply`: replaces the student's files with the model solution, and keeps copies of them.
+//! `cargo lab answer --apply` and `--undo`: decides which labs get the model solution, and says what changes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::path::Path;
 
-use labgrading::{Catalog, Lab, SeedRange, Stage, Test, text_hash};
+use labgrading::{Catalog, Lab, SeedRange, Stage, Test};
 use laboutput::internal::shown;
 
+use super::history::{History, Labs};
 use super::scope::Scope;
 use crate::build;
 use crate::commands::test::verdict;
 use crate::error::Error;
 use crate::exit::{FAILED, PASSED};
 use crate::kit::answers::Answers;
+use crate::kit::applied::{self, hashes, read_lab};
 use crate::kit::prerequisites::builds_on;
 use crate::kit::todos::was_shipped_complete;
-use crate::kit::{Code, Kit, backups, pristine};
+use crate::kit::{Code, Kit, pristine};
 use crate::os::archive::Files;
-use crate::os::transaction::Change;
-use crate::run::next_step::set_focus;
 use crate::run::{runner, saved_grades};
 use crate::students::{is_graded, is_of_lab, up_to_lab};
 use crate::terminal::question::{ask_to_continue, can_ask};
@@ -30,16 +29,18 @@ struct Apply<'a> {
     answers: &'a Answers,
     scope: &'a Scope<'a>,
     /// The kit's files as they were released.
-    released: Files,
+    released: &'a Files,
+    history: History<'a>,
 }
 
 pub(super) fn run(catalog: &Catalog, kit: &Kit, answers: &Answers, scope: &Scope<'_>) -> Result<(), Error> {
-    let apply = Apply { catalog, kit, answers, scope, released: pristine::read(kit.root())? };
+    let released = &pristine::read(kit.root())?;
+    let apply = Apply { catalog, kit, answers, scope, released, history: History::open(kit, released) };
     let mut due = Vec::new();
     for lab in up_to_lab(scope.stage.lab()) {
         if lab.id == scope.stage.lab() {
             due.push(lab);
-        } else if apply.files_of(lab)? == apply.released_files_of(lab) {
+        } else if !apply.is_edited(lab)? {
             // A kit may come with a finished lab instead of its skeleton.
             if !apply.is_given(lab) {
                 due.push(lab);
@@ -56,28 +57,39 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, answers: &Answers, scope: &Scope
     }
     apply.replace(&due)?;
     apply.name_other_labs()?;
-    // `watch` enters an optional stage only on request.
-    let stage = if scope.stage.is_further { format!(" {}", scope.stage.id) } else { String::new() };
+    // `watch` would leave an optional stage for a required one that has been begun.
+    let is_midway = scope.stage.is_further && !scope.has_stage(&scope.stage.id);
+    let stage = if is_midway { format!(" {}", scope.stage.id) } else { String::new() };
     put(format_args!("To go on from here:\n  cargo lab watch{stage}\n"));
     Ok(())
 }
 
+pub(super) fn undo(kit: &Kit) -> Result<(), Error> {
+    // Without the skeletons, the backup merely has more files.
+    let released = pristine::read(kit.root()).unwrap_or_default();
+    let outcome = History::open(kit, &released).undo()?;
+    tell("Restored your files and your progress from before the last --apply.");
+    list(outcome.changed);
+    if let Some(folder) = outcome.backup {
+        tell(&format!("What you had written there since is in {}.", relative(kit, &folder)));
+    }
+    Ok(())
+}
+
 impl Apply<'_> {
-    /// The paths of the student's files in a lab, each with a hash that ignores line ends.
-    fn files_of(&self, lab: &Lab) -> Result<BTreeMap<String, u32>, Error> {
-        let mut hashes = BTreeMap::new();
-        for path in self.kit.paths_of(&lab.modules.iter().map(String::as_str).collect())? {
-            let file = self.kit.root().join(&path);
-            let content = fs::read(&file).map_err(|error| Error::file("read", &file, &error))?;
-            hashes.insert(path, text_hash(&content));
+    /// True if a lab's files are neither the released ones nor an applied answer.
+    fn is_edited(&self, lab: &Lab) -> Result<bool, Error> {
+        if let Some(record) = applied::read(self.kit)?.get(&lab.id)
+            && record.matches(self.kit, lab)?
+        {
+            return Ok(false);
         }
-        Ok(hashes)
+        Ok(hashes(&read_lab(self.kit, lab)?) != hashes(&self.skeletons(lab)))
     }
 
-    /// Like [`Apply::files_of`], for the kit as it was released.
-    fn released_files_of(&self, lab: &Lab) -> BTreeMap<String, u32> {
+    fn skeletons(&self, lab: &Lab) -> Files {
         let files = self.released.iter().filter(|(path, _)| is_of_lab(path, lab) && is_graded(path));
-        files.map(|(path, content)| (path.clone(), text_hash(content))).collect()
+        files.map(|(path, content)| (path.clone(), content.clone())).collect()
     }
 
     fn is_given(&self, lab: &Lab) -> bool {
@@ -121,42 +133,44 @@ impl Apply<'_> {
         Ok(true)
     }
 
-    /// The new content of each file of a lab that changes. `None` removes a file of a module that has grown into a folder.
-    fn changes_to(&self, lab: &Lab) -> Result<BTreeMap<String, Option<String>>, Error> {
+    /// All files that a lab has after the answer is applied.
+    fn answer_for(&self, lab: &Lab) -> Result<Files, Error> {
         if self.is_given(lab) {
             return Err(Error::Usage(format!(
                 "this kit came with lab {} finished, so it has no skeleton to fill in",
                 lab.id
             )));
         }
-        let present = self.files_of(lab)?;
-        let mut changes: BTreeMap<_, _> = present.keys().map(|path| (path.clone(), None)).collect();
-        for path in self.released_files_of(lab).into_keys() {
-            let skeleton = String::from_utf8_lossy(&self.released[&path]);
-            let text = self.answers.file(&path, &skeleton, |task| self.scope.has(task))?;
-            if present.get(&path) == Some(&text_hash(text.as_bytes())) {
-                changes.remove(&path);
-            } else {
-                changes.insert(path, Some(text));
-            }
+        let mut files = self.skeletons(lab);
+        for (path, content) in &mut files {
+            let skeleton = String::from_utf8_lossy(content);
+            *content = self.answers.file(path, &skeleton, |task| self.scope.has(task))?.into_bytes();
         }
-        Ok(changes)
+        Ok(files)
     }
 
     /// Says what replacing `labs` would do, asks, and does it.
     fn replace(&self, labs: &[&Lab]) -> Result<(), Error> {
-        let mut files = BTreeMap::new();
+        let mut files = Labs::new();
+        let mut changed = BTreeMap::new();
         for lab in labs {
-            files.extend(self.changes_to(lab)?);
+            let answer = self.answer_for(lab)?;
+            let old = hashes(&read_lab(self.kit, lab)?);
+            let new = hashes(&answer);
+            for path in old.keys().chain(new.keys()).filter(|path| old.get(*path) != new.get(*path)) {
+                changed.insert(path.clone(), !new.contains_key(path));
+            }
+            files.insert(lab.id.clone(), answer);
         }
-        if files.is_empty() {
+        let write = || self.history.apply(self.catalog, files, |test| self.scope.undoes(test, labs));
+        if changed.is_empty() {
+            // The files may be from another clone, or from a release that kept no record.
+            write()?;
             tell(&format!("Your files already have {}.", self.what(labs)));
             return Ok(());
         }
         tell(&format!("This puts {} into your kit. It replaces:", self.what(labs)));
-        for (path, text) in &files {
-            put(format_args!("  {path}{}\n", if text.is_none() { " (removed)" } else { "" }));
-        }
+        list(changed);
         self.name_lost_stages(labs)?;
         if can_ask() {
             // An earlier lab may have been replaced already.
@@ -164,18 +178,11 @@ impl Apply<'_> {
                 .map_err(|_| Error::Interrupted("cancelled; these files were not replaced".into()))?;
         }
 
-        let root = self.kit.root();
-        let (existing, new): (Vec<&str>, Vec<&str>) =
-            files.keys().map(String::as_str).partition(|path| root.join(path).is_file());
-        let changes: Vec<Change<'_>> =
-            files.iter().map(|(path, text)| (path.as_str(), text.as_deref().map(str::as_bytes))).collect();
-        // An open `watch` reads the grades as soon as the files change.
-        let is_undone = |id: &str| self.catalog.test(id).is_some_and(|test| self.scope.undoes(test, labs));
-        saved_grades::forget(self.kit, is_undone)?;
-        set_focus(self.kit, None)?;
-        if let Some(backup) = backups::apply(root, &changes, &existing)? {
-            explain_backup(backup.strip_prefix(root).unwrap_or(&backup), &new);
+        match write()? {
+            Some(folder) => tell(&format!("Done. Your versions are in {}.", relative(self.kit, &folder))),
+            None => tell("Done."),
         }
+        put("To go back:\n  cargo lab answer --undo\n");
         Ok(())
     }
 
@@ -194,7 +201,7 @@ impl Apply<'_> {
     fn name_lost_stages(&self, labs: &[&Lab]) -> Result<(), Error> {
         let saved = saved_grades::read(self.kit)?;
         let is_affected = |stage: &&Stage| {
-            self.catalog.tests_of(&stage.id).all(|test| saved.has_ever_passed(&test.id))
+            saved.is_written(self.catalog, stage)
                 && self.catalog.tests_of(&stage.id).any(|test| self.scope.undoes(test, labs))
         };
         let affected = self.catalog.stages.iter().filter(is_affected);
@@ -229,13 +236,15 @@ impl Apply<'_> {
     }
 }
 
-/// Says how to undo a replacement. The `new` files did not exist before it.
-fn explain_backup(folder: &Path, new: &[&str]) {
-    let deletion = if new.is_empty() { String::new() } else { format!(", and delete {}", new.join(" and ")) };
-    tell(&format!(
-        "Done. Your versions are in {}. To get them back, copy each file from there to the same path in the kit{deletion}.",
-        shown(folder)
-    ));
+/// Lists changed files, each with whether it is removed.
+fn list(changed: impl IntoIterator<Item = (String, bool)>) {
+    for (path, is_removed) in changed {
+        put(format_args!("  {path}{}\n", if is_removed { " (removed)" } else { "" }));
+    }
+}
+
+fn relative(kit: &Kit, folder: &Path) -> String {
+    shown(folder.strip_prefix(kit.root()).unwrap_or(folder)).to_string()
 }
 
 fn names(stages: &[&Stage]) -> String {

@@ -1,7 +1,8 @@
-//! `cargo lab answer`: shows the answer to a task, or compares a stage with the model solution. Only `apply.rs`
-//! writes files.
+//! `cargo lab answer`: shows the answer to a task, or compares a stage with the model solution. `apply.rs` has
+//! `--apply` and `--undo`, and only `history.rs` writes files.
 
 mod apply;
+pub(super) mod history;
 mod scope;
 
 use std::collections::BTreeSet;
@@ -27,7 +28,7 @@ pub(super) const HELP: &str = "\
 Show a task's answer, or compare a stage with your code.
 
 The answers form one model solution of all stages, for self-study. A kit has them only if it was created with \
---with-answers. Without --apply, this command never changes your files.
+--with-answers. Without --apply or --undo, this command never changes your files.
 
 Without arguments, it shows the answer to the task that you are working on: what the task must achieve in any \
 design, and then whole functions. On a terminal, a margin marks the new lines. `cargo lab answer 2b 3` shows the answer to \
@@ -39,11 +40,15 @@ you have passed, so you can take the optional stages in any order.
 
 `cargo lab answer 2b --apply` replaces your files of that lab with the model solution as it stands after 2B, and \
 `cargo lab answer 2b 3 --apply` as it stands after task 3. It first lists the files, and the finished stages that you \
-would lose, and on a terminal it asks. Your versions are kept in .raftlab/backups.
+would lose, and on a terminal it asks. Files that you have edited are copied to .raftlab/backups. The course goes on with \
+the next task. The applied stages get points only when you grade them.
 
 It also supplies an earlier lab that you have not started. If you have edited that lab, it grades it first, and \
 leaves it alone if it passes the stages that this one builds on. So `cargo lab answer 2d --apply` lets you begin the course \
-at lab 3, and `cargo lab answer 3b --apply` at lab 4.";
+at lab 3, and `cargo lab answer 3b --apply` at lab 4.
+
+`cargo lab answer --undo` restores your files and your progress from before the last --apply. What you have written in \
+those files since is first copied to .raftlab/backups.";
 
 #[derive(Args, Debug)]
 pub(super) struct AnswerArguments {
@@ -56,14 +61,19 @@ pub(super) struct AnswerArguments {
     /// Put the model solution into your files, as it stands after that task or stage.
     #[arg(long)]
     apply: bool,
+    /// Restore your files and your progress from before the last --apply.
+    #[arg(long, conflicts_with_all = ["stage", "apply"])]
+    undo: bool,
 }
 
 pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> Result<(), Error> {
+    if arguments.undo {
+        return apply::undo(kit);
+    }
     let answers = Answers::read(kit)?.ok_or_else(|| no_answers(kit))?;
     let saved = saved_grades::read(kit)?;
     let is_written = |task: &Task| {
-        let is_graded = saved.of_stage(&task.stage).next().is_some();
-        is_graded
+        saved.is_begun(&task.stage)
             && task_in_progress(catalog, &saved, &task.stage)
                 .is_none_or(|next| due_task(next) > Some(task.number))
     };
@@ -79,7 +89,12 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> 
             Some(task) => (task.stage, Some(task.number)),
             None => (name.to_lowercase(), arguments.task),
         },
-        None => current_task(catalog, kit, &saved, &answers).map(|task| (task.stage, Some(task.number)))?,
+        None => {
+            let test = current_test(catalog, kit, &saved)?;
+            tasks_of(&answers, test.stage())?;
+            let task = task_to_show(catalog, &saved, test)?;
+            (task.stage, Some(task.number))
+        }
     };
     let tasks = tasks_of(&answers, &stage)?;
     let (first, last) = (tasks[0], tasks[tasks.len() - 1]);
@@ -145,16 +160,23 @@ fn named_task(catalog: &Catalog, name: &str) -> Result<Option<Task>, Error> {
     }
 }
 
-/// The task that the student should work on next, if the grades tell.
-fn current_task(catalog: &Catalog, kit: &Kit, last: &SavedGrades, answers: &Answers) -> Result<Task, Error> {
-    let Some(test) = Work::read(catalog, kit, last, &[Code::STUDENT])?.test() else {
-        return Err(Error::Usage(
+/// The test that the command is about if it has no arguments.
+pub(super) fn current_test<'a>(
+    catalog: &'a Catalog,
+    kit: &Kit,
+    last: &SavedGrades,
+) -> Result<&'a Test, Error> {
+    Work::read(catalog, kit, last, &[Code::STUDENT])?.position().test.ok_or_else(|| {
+        Error::Usage(
             "no task is left\nTo compare a stage with the model solution, name it: cargo lab answer 2b"
                 .into(),
-        ));
-    };
+        )
+    })
+}
+
+/// The task whose answer helps with `test`, if the grades tell.
+fn task_to_show(catalog: &Catalog, last: &SavedGrades, test: &Test) -> Result<Task, Error> {
     let stage = test.stage();
-    tasks_of(answers, stage)?;
     let task = task_of(test)?;
     // A panic may come from any task, but the one being written is what the student has asked for.
     let is_being_written = task_in_progress(catalog, last, stage)

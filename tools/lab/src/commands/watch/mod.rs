@@ -79,7 +79,9 @@ fn print_results<'a>(
             let screen = guide.screen();
             put(show::watch_warnings(&screen.warnings[warnings..]));
             warnings = screen.warnings.len();
-            let has_results = matches!(screen.body, WatchBody::Error(_)) || !screen.grades.tests.is_empty();
+            let has_results = matches!(screen.body, WatchBody::Error(_))
+                || !screen.grades.tests.is_empty()
+                || !guide.version().applied.is_empty();
             let now = Some((screen.body.clone(), scheduler.running().is_some()));
             if has_results && !screen.is_outdated && body != now {
                 publish_focus(kit, &screen);

@@ -76,7 +76,7 @@ pub(super) struct Session<'a> {
 /// Makes `cargo lab hint` and `cargo lab answer` follow the screen.
 pub(super) fn publish_focus(kit: &Kit, screen: &WatchScreen<'_>) {
     // If that folder cannot be written, the round reports it.
-    let _ = set_focus(kit, screen.focus);
+    let _ = set_focus(kit, &screen.grades, screen.focus);
 }
 
 impl<'a> Session<'a> {
@@ -119,7 +119,9 @@ impl<'a> Session<'a> {
     /// Brings the screen up to date with the guide.
     pub(super) fn refresh(&mut self) {
         let before = mem::replace(&mut self.screen, self.guide.screen());
-        if before.focus.map(|test| &test.id) != self.screen.focus.map(|test| &test.id) {
+        if before.focus.map(|test| &test.id) != self.screen.focus.map(|test| &test.id)
+            || before.grades.epoch != self.screen.grades.epoch
+        {
             publish_focus(self.kit, &self.screen);
         }
         if before.body != self.screen.body {
@@ -226,7 +228,7 @@ impl<'a> Session<'a> {
                 let text = hint.unwrap_or("Your code cannot be run yet.\n".into());
                 Pane::Text(text + "\nPress Esc to see the error.")
             }
-            'h' if has_report => Pane::Text(self.hint(Request::Obstacle(test))?),
+            'h' if has_failed => Pane::Text(self.hint(Request::Obstacle(test))?),
             'h' | 't' => Pane::Task(self.hint(Request::Task(self.task_beside(test).unwrap_or(test)))?),
             'b' => Pane::Book { passage: self.passage(test)?, is_new: true },
             'l' => Pane::List(self.screen.regressions.first().unwrap_or(&test)),

@@ -39,12 +39,12 @@ pub(crate) fn choose<'a>(
     saved: &SavedGrades,
     tests: impl IntoIterator<Item = &'a Test>,
 ) -> Option<&'a Test> {
-    let mut open = tests.into_iter().filter(|test| saved.is_open(&test.id)).peekable();
+    let mut open = tests.into_iter().filter(|test| saved.needs_work(&test.id)).peekable();
     let stage = open.peek()?.stage();
     let started = last_started_task(catalog, saved, stage);
     let mut candidates: Vec<&Test> = open.filter(|test| test.stage() == stage).collect();
     let has_regressed =
-        |test: &&Test| test.is_checkpoint && failure(saved, test).is_some_and(|grade| grade.is_regression);
+        |test: &&Test| test.is_checkpoint && failure(saved, test).is_some() && saved.is_regression(&test.id);
     if candidates.iter().any(has_regressed) {
         candidates.retain(has_regressed);
     }
@@ -171,7 +171,11 @@ mod tests {
 
     /// The choice in 2B, if the tasks up to `written` pass except for `failures`, and all other tests time out.
     fn chosen(written: u32, failures: &[(&str, SavedGrade)]) -> String {
-        let (catalog, mut saved) = (sample_catalog(), SavedGrades::default());
+        chosen_after(SavedGrades::default(), written, failures)
+    }
+
+    fn chosen_after(mut saved: SavedGrades, written: u32, failures: &[(&str, SavedGrade)]) -> String {
+        let catalog = sample_catalog();
         for test in catalog.tests_of("2b") {
             let failure = failures.iter().find(|(name, _)| *name == test.function());
             let otherwise = match task_of(test) <= written {
@@ -187,16 +191,13 @@ mod tests {
     fn the_earliest_task_comes_first_unless_it_only_timed_out_or_a_later_one_regressed() {
         let earlier =
             |evidence| ("refused_votes_keep_timer", SavedGrade::violating("UP_TO_DATE_VOTE", evidence));
-        let later = |is_regression| {
-            (
-                "old_append_after_newer",
-                SavedGrade { is_regression, ..SavedGrade::violating("ONLY_CONFLICTS_GO", Act) },
-            )
-        };
-        assert_eq!(chosen(6, &[earlier(Act), later(false)]), "refused_votes_keep_timer");
-        assert_eq!(chosen(6, &[earlier(Silence), later(false)]), "old_append_after_newer");
-        assert_eq!(chosen(6, &[earlier(Act), later(true)]), "old_append_after_newer");
-        assert_eq!(chosen(2, &[earlier(Act), later(false)]), "refused_votes_keep_timer");
+        let later = || ("old_append_after_newer", SavedGrade::violating("ONLY_CONFLICTS_GO", Act));
+        let mut passed = SavedGrades::default();
+        passed.note_as_written("2b::old_append_after_newer");
+        assert_eq!(chosen(6, &[earlier(Act), later()]), "refused_votes_keep_timer");
+        assert_eq!(chosen(6, &[earlier(Silence), later()]), "old_append_after_newer");
+        assert_eq!(chosen_after(passed, 6, &[earlier(Act), later()]), "old_append_after_newer");
+        assert_eq!(chosen(2, &[earlier(Act), later()]), "refused_votes_keep_timer");
         let own_rule = ("vote_restriction", SavedGrade::violating("UP_TO_DATE_VOTE", Act));
         assert_eq!(chosen(6, &[earlier(Act), own_rule]), "vote_restriction");
     }

@@ -2,7 +2,7 @@
 
 use labgrading::{Stage, Test};
 
-use super::{Work, open_tests};
+use super::Work;
 use crate::kit::prerequisites::END_OF_CORE;
 use crate::run::scenario::SEARCH_STAGES;
 
@@ -12,7 +12,7 @@ const MANY_SEEDS: u64 = 1000;
 /// Where the course ends for a learner who submits nothing.
 const LAST_PAGE: &str = "To check what you have learned, read:\n      handouts/src/done.md\n";
 
-impl Work<'_> {
+impl Work<'_, '_> {
     /// Announces the stage that has just been completed, with its score and follow-up steps. Empty if there is none,
     /// or if the summary of the course takes its place.
     pub(crate) fn completion(&self, suffix: &str) -> String {
@@ -22,7 +22,7 @@ impl Work<'_> {
         let Some((stage, earlier)) = stages.split_last() else { return String::new() };
         if let Some(text) = self.missing_seeds(&stages, suffix) {
             // Without a next stage, `finished` says the same.
-            return if self.stage().is_some() { text } else { String::new() };
+            return if self.position().test.is_some() { text } else { String::new() };
         }
         let id = &stage.id;
         let upper = id.to_uppercase();
@@ -32,9 +32,10 @@ impl Work<'_> {
             let names: Vec<String> = earlier.iter().map(|stage| stage.id.to_uppercase()).collect();
             text += &format!("Now complete: {}.\n", names.join(", "));
         }
+        let init = if self.version.needs_git_init { "git init\n      " } else { "" };
         text += &format!(
             "{upper} is complete, with {points} of {points} points. Commit it:\n      \
-             git add .\n      git commit -m \"{upper}\"\n"
+             {init}git add .\n      git commit -m \"{upper}\"\n"
         );
         if self.has_answers {
             text += &format!("Compare it with the model solution:\n      cargo lab answer {id}\n");
@@ -53,12 +54,10 @@ impl Work<'_> {
 
     /// Describes the next step when no tests remain. The work is complete only if the current files have passed.
     pub(crate) fn finished(&self, suffix: &str) -> String {
-        let old =
-            Vec::from_iter(self.own_stages().filter(|stage| self.is_old(stage)).map(|stage| &*stage.id));
+        let old = self.stages_to_regrade();
         if !old.is_empty() {
             return format!(
-                "Every stage has passed, but some only before your last edit.\n\
-                 Next: cargo lab test {}{suffix}\n",
+                "Some stages have not been graded since your last edit.\nNext: cargo lab test {}{suffix}\n",
                 old.join(" ")
             );
         }
@@ -94,7 +93,7 @@ impl Work<'_> {
 
     /// The commands that start the optional stages which are open, unless a finished stage must be graded again first.
     pub(super) fn optional_stages(&self, suffix: &str) -> String {
-        if self.own_stages().any(|stage| self.is_old(stage)) {
+        if !self.stages_to_regrade().is_empty() {
             return String::new();
         }
         offer_stages(&self.open_stages(), |id| format!("cargo lab test {id}{suffix}"))
@@ -129,14 +128,15 @@ impl Work<'_> {
         text
     }
 
-    /// The stages that are the student's to write.
-    fn own_stages(&self) -> impl Iterator<Item = &Stage> {
-        self.catalog.stages.iter().filter(|stage| !self.is_given(stage))
+    /// The IDs of the student's stages that have been begun, but that the current files have not passed.
+    fn stages_to_regrade(&self) -> Vec<&str> {
+        let begun = self.own_stages().filter(|stage| self.last.is_begun(&stage.id));
+        begun.filter(|stage| !self.is_complete(stage)).map(|stage| stage.id.as_str()).collect()
     }
 
     /// True if the current files have passed all of the stage's tests.
     fn is_complete(&self, stage: &Stage) -> bool {
-        open_tests(self.catalog, self.last, stage).next().is_none() && !self.is_old(stage)
+        self.catalog.tests_of(&stage.id).all(|test| !self.last.is_open(&test.id)) && !self.is_old(stage)
     }
 
     fn is_course_complete(&self) -> bool {

@@ -22,13 +22,13 @@ fn last(class: Option<Class>, summary: &str) -> SavedGrade {
 const TEXT: &str = "fn a() {\n    todo!(\"2A: one\")\n}\n// todo!(\"2B: no\")\nfn b() {\n    todo!(\n        \
                     \"2B: two\"\n    )\n}\nfn c() { todo!(\"2B: three\") }\n";
 
-fn work<'a>(catalog: &'a Catalog, last: &'a SavedGrades, text: &str) -> Work<'a> {
+fn work<'a>(catalog: &'a Catalog, last: &'a SavedGrades, text: &str) -> Work<'a, 'a> {
     let todos = todos_in(&SourceFile { path: "raft.rs".into(), text: text.into() });
     let sources = [("2".to_owned(), vec!["now".to_owned()])].into();
     Work::new(catalog, last, Version { sources, todos, ..Version::default() })
 }
 
-fn with_given<'a>(mut work: Work<'a>, labs: &[&str]) -> Work<'a> {
+fn with_given<'a>(mut work: Work<'a, 'a>, labs: &[&str]) -> Work<'a, 'a> {
     work.version.given = labs.iter().map(|&lab| lab.into()).collect();
     work
 }
@@ -76,7 +76,7 @@ fn the_earliest_task_comes_first() {
     for test in catalog.tests_of("2a") {
         grades.tests.insert(test.id.clone(), last(None, ""));
     }
-    let test = work(&catalog, &grades, TEXT).test().unwrap();
+    let test = work(&catalog, &grades, TEXT).position().test.unwrap();
     assert_eq!((test.stage(), test.task), ("2b", Some(1)));
     for test in catalog.tests_of("2b") {
         grades.tests.insert(test.id.clone(), last(None, ""));
@@ -150,7 +150,8 @@ fn an_optional_stage_that_was_begun_comes_before_the_rest_of_the_course() {
     for test in catalog.tests.iter().filter(|test| test.lab() == "2" && test.stage() != "2e") {
         grades.tests.insert(test.id.clone(), last(None, ""));
     }
-    let next = |grades: &SavedGrades| work(&catalog, grades, "").stage().map(|stage| stage.id.clone());
+    let next =
+        |grades: &SavedGrades| work(&catalog, grades, "").position().stage.map(|stage| stage.id.clone());
     assert_eq!(next(&grades).as_deref(), Some("3a"));
     grades.tests.insert("2e::lets_go".into(), last(Some(Class::NotStarted), "write this next"));
     assert_eq!(next(&grades).as_deref(), Some("2e"));
@@ -164,7 +165,8 @@ fn a_stage_that_another_one_needs_comes_first() {
     }
     let reached = "write this next, in labraft/src/raft.rs: 2E: `read_index`";
     grades.tests.insert("3c::read_speed".into(), last(Some(Class::NotStarted), reached));
-    let next = |grades: &SavedGrades| work(&catalog, grades, "").stage().map(|stage| stage.id.clone());
+    let next =
+        |grades: &SavedGrades| work(&catalog, grades, "").position().stage.map(|stage| stage.id.clone());
     assert_eq!(next(&grades).as_deref(), Some("2e"));
     for test in catalog.tests_of("2e") {
         grades.tests.insert(test.id.clone(), last(None, ""));
@@ -231,9 +233,11 @@ fn a_failure_beside_a_todo_is_stated_in_a_started_task_until_the_next_edit() {
     {
         let reached = last(Some(Class::NotStarted), "write this next, in raft.rs:2:5: 2A: one");
         let notes = vec!["S0 did not reply".into()];
-        grades
-            .tests
-            .insert(test.id.clone(), SavedGrade { source: source.into(), notes, is_regression, ..reached });
+        grades.forget(&test.id);
+        if is_regression {
+            grades.note_as_written(&test.id);
+        }
+        grades.tests.insert(test.id.clone(), SavedGrade { source: source.into(), notes, ..reached });
         let work = work(&catalog, &grades, TEXT);
         for text in [work.describe(""), work.guidance(test)] {
             assert!(text.contains("2A: one") && text.contains("S0 did not reply") == is_stated, "{text}");
@@ -248,11 +252,47 @@ fn the_next_step_follows_the_report_and_names_no_hints_about_another_rule() {
         let panic = SavedGrade { rule: Some("NO_PANIC".into()), ..last(Some(Class::Safety), "S0 panicked") };
         grades.tests.insert(id.into(), panic);
     }
-    let work = work(&catalog, &grades, "");
-    assert!(work.describe("").ends_with("2a::vote_table --seed 3\n      cargo lab hint\n"));
-    let text = work.describe_after(catalog.test("2a::counts_votes"), "");
-    assert!(text.starts_with("Next: 2a::counts_votes, ") && !text.contains("hint"), "{text}");
-    assert_eq!(work.describe_after(catalog.test("2b::resends"), ""), work.describe(""));
+    let folder = tempfile::tempdir().unwrap();
+    let kit = Kit::at(folder.path().into(), folder.path().join("target"));
+    for (shown, next) in [
+        ("none", "2a::vote_table"),
+        ("2a::counts_votes", "2a::counts_votes"),
+        ("2b::resends", "2a::vote_table"),
+    ] {
+        let mut work = work(&catalog, &grades, "");
+        work.follow_report(&kit, catalog.test(shown)).unwrap();
+        let text = work.describe("");
+        assert!(text.ends_with(&format!("{next} --seed 3\n      cargo lab hint\n")), "{text}");
+    }
+}
+
+#[test]
+fn a_fresh_failure_comes_before_a_new_task_although_earlier_stages_are_ungraded() {
+    let catalog = sample_catalog();
+    let broken = catalog.test("3a::repeated_request_once").unwrap();
+    for has_passed_before in [true, false] {
+        let mut grades = SavedGrades::default();
+        for test in catalog.tests_of("3a").chain(catalog.tests_of("4a")) {
+            if has_passed_before || test.id != broken.id {
+                grades.insert(&catalog, test, last(None, ""));
+            }
+        }
+        grades.insert(&catalog, broken, last(Some(Class::Safety), "applied twice"));
+        let mut work = work(&catalog, &grades, "todo!(\"4B: all\")");
+        work.version.sources.insert("3".into(), vec!["now".into()]);
+        assert_eq!(work.position().test.unwrap().id, broken.id);
+    }
+}
+
+#[test]
+fn git_init_comes_before_the_first_commit() {
+    let catalog = sample_catalog();
+    let mut grades = SavedGrades::default();
+    grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
+    let mut work = work(&catalog, &grades, "").after(catalog.stage("2a"), false);
+    assert!(work.completion("").contains("Commit it:\n      git add .\n"));
+    work.version.needs_git_init = true;
+    assert!(work.completion("").contains("Commit it:\n      git init\n      git add .\n"));
 }
 
 #[test]
@@ -270,7 +310,7 @@ fn optional_stages_are_not_begun_by_an_edit_nor_offered_if_they_are_given() {
     catalog.stages.iter_mut().for_each(|stage| stage.is_further = stage.id != "2a");
     grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
     let work = with_given(work(&catalog, &grades, ""), &["2", "3"]);
-    assert!(work.stage().is_none());
+    assert!(work.position().stage.is_none());
     let text = work.describe("");
     assert!(text.ends_with("optional stage:\n      4A sharding  cargo lab test 4a\n"), "{text}");
 }

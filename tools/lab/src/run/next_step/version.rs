@@ -6,7 +6,7 @@ use labgrading::{Catalog, Lab};
 
 use crate::error::Error;
 use crate::kit::todos::{self, Todo, was_shipped_complete};
-use crate::kit::{Code, Kit, answers};
+use crate::kit::{Code, Kit, answers, applied};
 use crate::run::saved_grades::SavedGrade;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -19,6 +19,12 @@ pub(crate) struct Version {
     pub(crate) given: BTreeSet<String>,
     /// The labs whose code is entirely replaced, as with `--raft reference`.
     pub(crate) replaced: BTreeSet<String>,
+    /// The tests whose code is from `answer --apply`, in the labs that have not been edited since.
+    pub(crate) applied: BTreeSet<String>,
+    /// Those of them for which the labs below are unchanged too, so that no edit can have broken them.
+    pub(crate) unaffected: BTreeSet<String>,
+    /// True if the kit is in no Git repository.
+    pub(crate) needs_git_init: bool,
     /// True in a kit with answers, whose work nobody collects.
     pub(crate) is_self_study: bool,
 }
@@ -35,7 +41,22 @@ impl Version {
         let labs_where = |condition: &dyn Fn(&Lab) -> bool| {
             catalog.labs.iter().filter(|lab| condition(lab)).map(|lab| lab.id.clone()).collect()
         };
+        let records = applied::read(kit)?;
+        let mut applied = BTreeSet::new();
+        let mut unaffected = BTreeSet::new();
+        for lab in &catalog.labs {
+            let Some(record) = records.get(&lab.id) else { continue };
+            if record.matches(kit, lab)? {
+                applied.extend(record.tests.iter().cloned());
+            }
+            if record.matches_up_to(kit, lab)? {
+                unaffected.extend(record.tests.iter().cloned());
+            }
+        }
         Ok(Version {
+            applied,
+            unaffected,
+            needs_git_init: !kit.root().ancestors().any(|folder| folder.join(".git").exists()),
             sources: catalog.labs.iter().map(sources).collect::<Result<_, Error>>()?,
             given: labs_where(&|lab| was_shipped_complete(kit, lab, &todos)),
             replaced: labs_where(&|lab| codes.iter().all(|code| code.given_for(lab).is_some())),

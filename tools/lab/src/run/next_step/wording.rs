@@ -9,22 +9,16 @@ use crate::kit::tasks::owning_task;
 use crate::kit::todos::Todo;
 use crate::run::saved_grades::SavedGrade;
 
-impl Work<'_> {
+impl Work<'_, '_> {
     /// Describes the next step. `suffix` is appended to commands, to select code that is not graded by default.
     pub(crate) fn describe(&self, suffix: &str) -> String {
-        self.describe_after(None, suffix)
-    }
-
-    /// Like [`Work::describe`], below the report of the test `shown`. In the current stage, that test is the next step.
-    pub(crate) fn describe_after(&self, shown: Option<&Test>, suffix: &str) -> String {
         let mut text = self.completion(suffix);
-        let (Some(stage), Some(chosen)) = (self.stage(), self.test()) else {
+        let Some(test) = self.position().test else {
             return text + &self.finished(suffix) + &self.optional_stages(suffix);
         };
-        let test = shown.filter(|test| test.stage() == stage.id).unwrap_or(chosen);
+        let stage = self.catalog.stage(test.stage()).expect("every test has a stage");
         let mut put = |line: &str| writeln!(text, "{line}").expect("writing to a String cannot fail");
-        let task = owning_task(test).map(|task| format!("task {task} of ")).unwrap_or_default();
-        put(&format!("Next: {}, {task}{}", test.id, stage.chapter));
+        put(&self.heading(test));
         let remembered = self.last.tests.get(&test.id);
         match (remembered, self.todo_of(test, remembered)) {
             (Some(last @ SavedGrade { class: Some(class), seed: Some(seed), cause, .. }), _)
@@ -42,7 +36,7 @@ impl Work<'_> {
                 // Naming a test selects its own hints, which may be about a rule that held.
                 if teaches(test, last) {
                     put(&format!("      cargo lab hint {}", test.id));
-                } else if test.id == chosen.id {
+                } else {
                     put("      cargo lab hint");
                 }
             }
@@ -74,31 +68,20 @@ impl Work<'_> {
             Some((location, task)) => format!("Write this in {location}\n      {task}"),
             None => "It has not run on your current code yet.".into(),
         };
-        self.task_with(test, &state)
-    }
-
-    /// What `watch` says about the first task of a stage, if its checkpoint fails without reaching a `todo!`.
-    pub(crate) fn opening(&self, test: &Test) -> String {
-        let file = self.catalog.stage(test.stage()).map_or("", |stage| &stage.file);
-        self.task_with(
-            test,
-            &format!(
-                "Write this task in {file}. To see how its test fails so far:\n      cargo lab test {}",
-                test.id
-            ),
-        )
-    }
-
-    fn task_with(&self, test: &Test, state: &str) -> String {
         let notes = self.notes(test).join("\n");
         let gap = if notes.is_empty() { "" } else { "\n\n" };
+        format!("{}\n      {}\n\n{state}{gap}{notes}", self.heading(test), test.title)
+    }
+
+    /// Such as `Next: 2a::vote_table, task 1 of handouts/src/2a-election.md`.
+    pub(crate) fn heading(&self, test: &Test) -> String {
         let chapter = self.catalog.stage(test.stage()).map_or("", |stage| &stage.chapter);
         let task = owning_task(test).map(|task| format!("task {task} of ")).unwrap_or_default();
-        format!("Next: {}, {task}{chapter}\n      {}\n\n{state}{gap}{notes}", test.id, test.title)
+        format!("Next: {}, {task}{chapter}", test.id)
     }
 
     /// The location and the text of the `todo!` that a test last reached, if it is still there. In a stage that has
-    /// never been graded, that of its first one.
+    /// not been begun, that of its first one.
     pub(crate) fn blocking_todo(&self, test: &Test) -> Option<(String, &str)> {
         let last = self.last.tests.get(&test.id);
         let todo = match last.zip(last.and_then(SavedGrade::unwritten)) {
@@ -106,7 +89,8 @@ impl Work<'_> {
                 return Some((reached.place.into(), reached.task));
             }
             Some((_, reached)) => self.version.todos.iter().find(|todo| todo.text == reached.task),
-            None => self.todo_of(test, None).filter(|_| self.last.of_stage(test.stage()).next().is_none()),
+            None if self.last.is_begun(test.stage()) => None,
+            None => self.todo_of(test, None),
         };
         todo.map(|todo| (format!("{}:{}", todo.path, todo.line), &*todo.text))
     }
@@ -125,6 +109,13 @@ impl Work<'_> {
     /// main file.
     pub(super) fn todo_of(&self, test: &Test, remembered: Option<&SavedGrade>) -> Option<&Todo> {
         let stage = self.catalog.stage(test.stage())?;
+        // After an answer to some of the stage's tasks, only a run can tell which `todo!` belongs to the next.
+        if remembered.is_none()
+            && self.last.is_begun(&stage.id)
+            && self.last.of_stage(&stage.id).next().is_none()
+        {
+            return None;
+        }
         let todos = self.version.todos.iter().filter(|todo| todo.is_of(stage));
         let unwritten = remembered.and_then(SavedGrade::unwritten);
         let reached = |todo: &&Todo| unwritten.is_some_and(|unwritten| unwritten.task == todo.text);

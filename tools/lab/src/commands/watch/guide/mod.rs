@@ -3,8 +3,11 @@
 //! Every result belongs to one version of the code. After a save, only the report or the error that was on the screen
 //! survives, marked as outdated, until a result of the new code replaces it.
 //!
-//! This file decides what to show, `plan.rs` what to run next, and `view.rs` how to word it.
+//! [`Work::position`] says where the learner is. This file adds their choices, and keeps the screen still while they read.
+//! `plan.rs` decides what to run next, and `view.rs` how to word it.
 
+#[cfg(test)]
+mod learner;
 mod plan;
 #[cfg(test)]
 mod tests;
@@ -16,7 +19,7 @@ use labgrading::{Catalog, Evidence, Stage, Test};
 use labtrace::report::Report;
 
 use crate::kit::tasks::task_order;
-use crate::run::next_step::{Version, Work, choose, is_general, task_in_progress, teaches};
+use crate::run::next_step::{Version, Work, choose, task_in_progress, teaches};
 use crate::run::saved_grades::{Changes, SavedGrade, SavedGrades};
 
 /// What a round of grading has found out about its version of the code.
@@ -44,8 +47,6 @@ struct Shown<'a> {
     grade: SavedGrade,
     report: Option<Report>,
     is_outdated: bool,
-    /// See [`Guide::opens_stage`].
-    is_opening: bool,
 }
 
 /// What has happened since the last save.
@@ -69,7 +70,7 @@ pub(super) struct Guide<'a> {
     selected: Vec<&'a Test>,
     /// The test that was chosen from the list, until it passes.
     chosen: Option<&'a Test>,
-    /// The optional stage that the student has started from an offer, until it is written.
+    /// The stage that the student has asked for with a key, until it is written.
     started: Option<&'a Stage>,
     version: Version,
     /// The latest grade of each test, on any version.
@@ -108,16 +109,25 @@ impl<'a> Guide<'a> {
 
     /// The code has changed. `stored` has the grades on disk, to which other commands may have added.
     pub(super) fn save(&mut self, version: Version, mut stored: SavedGrades) {
+        if stored.epoch != self.saved.epoch {
+            // An answer has been applied or undone, so nothing of this session holds any longer.
+            *self = Guide::new(self.catalog, self.selected.clone(), self.answers.clone());
+        }
+        // Only a report that was on the screen stays there after a save.
+        let is_summarized = self.shown.as_ref().is_some_and(|shown| self.follows_completion(shown.test));
         self.version = version;
         let mut reports = std::mem::take(&mut self.reports);
         // An edit to one lab leaves the results of earlier labs valid.
         reports.retain(|id, _| self.catalog.test(id).is_some_and(|test| self.current_grade(test).is_some()));
-        stored.tests.extend(reports.keys().map(|id| (id.clone(), self.saved.tests[id].clone())));
+        for test in reports.keys().filter_map(|id| self.catalog.test(id)) {
+            stored.insert(self.catalog, test, self.saved.tests[&test.id].clone());
+        }
         (self.saved, self.reports, self.news) = (stored, reports, News::default());
         if let Some(shown) = &mut self.shown {
             shown.is_outdated |= !self.reports.contains_key(&shown.test.id);
-            // An error has taken its place, so it must not come back.
-            shown.report.take_if(|_| self.error.is_some());
+            if is_summarized || self.error.is_some() {
+                shown.report = None;
+            }
         }
         self.decide();
     }
@@ -146,7 +156,9 @@ impl<'a> Guide<'a> {
 
     /// Works on this test, or else follows the course again.
     pub(super) fn choose(&mut self, test: Option<&'a Test>) {
-        self.started.take_if(|_| test.is_none());
+        if test.is_none() {
+            self.started = if self.stage.is_further { self.required_stage() } else { None };
+        }
         self.turn_to(test);
     }
 
@@ -184,8 +196,7 @@ impl<'a> Guide<'a> {
         }
         if let Some(test) = self.test_to_show() {
             let (grade, report) = (self.saved.tests[&test.id].clone(), self.reports[&test.id].clone());
-            self.shown =
-                Some(Shown { test, grade, report, is_outdated: false, is_opening: self.opens_stage(test) });
+            self.shown = Some(Shown { test, grade, report, is_outdated: false });
         }
         // With nothing left to build, no round would clear the error of an earlier version.
         if !self.news.has_failed && self.next_batch().is_empty() {
@@ -193,7 +204,7 @@ impl<'a> Guide<'a> {
         }
     }
 
-    /// Moves on to the first stage with a test that has never passed, unless the current one awaits its completion.
+    /// Moves on to the stage being written, unless the current one awaits its completion.
     fn follow_stage(&mut self) {
         let tests = || self.catalog.tests_of(&self.stage.id);
         if self.is_stage_new && tests().all(|test| self.passes(test)) {
@@ -201,36 +212,30 @@ impl<'a> Guide<'a> {
         } else if self.is_stage_new && self.has_been_written(self.stage) {
             return;
         }
-        // Neither regressions nor the age of a grade say which stage the student is writing.
-        let best = self.saved.filter_map(|_, grade| match grade.is_regression {
-            true => Some(SavedGrade::default()),
-            false => Some(SavedGrade { source: String::new(), ..grade.clone() }),
-        });
-        let selected = self.selected.iter().find(|test| best.is_open(&test.id)).or(self.selected.last());
+        let unwritten = self.selected.iter().find(|test| !self.saved.has_ever_passed(&test.id));
+        let selected = unwritten.or(self.selected.last());
         self.started = self.started.filter(|stage| !self.has_been_written(stage));
         let id = selected.map(|test| test.stage()).or(self.started.map(|stage| &*stage.id));
-        let id = id.or_else(|| Some(&Work::new(self.catalog, &best, self.version.clone()).stage()?.id));
-        let last =
-            || self.news.completed.or_else(|| self.catalog.stages.iter().rfind(|stage| best.counts(stage)));
+        let id = id.or_else(|| Some(&self.work().position().stage?.id));
+        let last = || {
+            self.news.completed.or_else(|| self.catalog.stages.iter().rfind(|stage| self.saved.counts(stage)))
+        };
         self.stage = id.and_then(|id| self.catalog.stage(id)).or_else(last).unwrap_or(self.stage);
         self.is_stage_new = !self.has_been_written(self.stage);
     }
 
-    /// True if `test` fails only because the student has just arrived at its stage. The screen then shows its task instead.
-    fn opens_stage(&self, test: &Test) -> bool {
-        let grade = &self.saved.tests[&test.id];
-        let mut tests = self.catalog.tests_of(test.stage());
-        self.chosen.is_none()
-            && self.has_report(test)
-            && test.task == Some(1)
-            && !is_general(grade)
-            && (grade.is_first_version || self.news.completed.is_some())
-            && !self.saved.is_task_started(self.catalog, test)
-            && tests.all(|other| self.is_in_scope(other))
+    fn work(&self) -> Work<'a, '_> {
+        let has_answers = self.news.completed.is_some_and(|stage| self.answers.contains(&stage.id));
+        Work::new(self.catalog, &self.saved, self.version.clone()).after(self.news.completed, has_answers)
+    }
+
+    /// The first required stage that is left to write.
+    fn required_stage(&self) -> Option<&'a Stage> {
+        self.work().unwritten_stages().into_iter().find(|stage| !stage.is_further)
     }
 
     fn has_been_written(&self, stage: &Stage) -> bool {
-        self.catalog.tests_of(&stage.id).all(|test| self.saved.has_ever_passed(&test.id))
+        self.saved.is_written(self.catalog, stage)
     }
 
     /// The test whose current result belongs on the screen. `None` leaves the screen as it is.
@@ -238,7 +243,7 @@ impl<'a> Guide<'a> {
         if let Some(chosen) = self.chosen {
             return self.result(chosen).map(|_| chosen);
         }
-        let Some(Shown { test, grade: before, report, is_outdated, is_opening: false }) = &self.shown else {
+        let Some(Shown { test, grade: before, report, is_outdated }) = &self.shown else {
             return self.best_test();
         };
         let grade = self.result(test)?;
@@ -248,26 +253,24 @@ impl<'a> Guide<'a> {
         if !self.has_report(test) || !(is_being_read || is_conclusive) {
             return self.best_test();
         }
+        if self.saved.is_of_new_task(self.catalog, test)
+            && let Some(bug) = self.best_test().filter(|best| !self.saved.is_of_new_task(self.catalog, best))
+        {
+            return Some(bug);
+        }
         let checkpoint =
             self.best_in(test.stage()).filter(|best| best.is_checkpoint && self.has_report(best));
         Some(checkpoint.filter(|_| !test.is_checkpoint).unwrap_or(test))
     }
 
-    /// A bug in the current stage, or else a regression in another, or else the next task.
+    /// The most urgent test, of the stages whose checkpoints have run.
     fn best_test(&self) -> Option<&'a Test> {
         if !self.have_checkpoints_run(&self.stage.id) {
             return None;
         }
-        let own = self.best_in(&self.stage.id);
-        let is_bug = |test: &&Test| {
-            self.has_report(test) && (!test.is_checkpoint || self.saved.is_task_started(self.catalog, test))
-        };
-        let others = || {
-            let others = self.catalog.stages.iter().filter(|stage| stage.id != self.stage.id);
-            others.filter_map(|stage| self.best_in(&stage.id))
-        };
-        let regression = || others().find(|test| self.saved.has_ever_passed(&test.id));
-        own.filter(is_bug).or_else(regression).or(own).or_else(|| others().next())
+        let best: Vec<&Test> =
+            self.catalog.stages.iter().filter_map(|stage| self.best_in(&stage.id)).collect();
+        self.work().most_urgent(Some(self.stage), &best)
     }
 
     /// The open test of a stage that says most, once all of its checkpoints have run.
@@ -286,10 +289,15 @@ impl<'a> Guide<'a> {
     }
 
     fn is_in_scope(&self, test: &Test) -> bool {
-        match self.selected.is_empty() {
-            true => test.stage() == self.stage.id || self.saved.has_ever_passed(&test.id),
-            false => self.selected.iter().any(|selected| selected.id == test.id),
+        if !self.selected.is_empty() {
+            return self.selected.iter().any(|selected| selected.id == test.id);
         }
+        let is_of_stage = test.stage() == self.stage.id;
+        if self.version.unaffected.contains(&test.id) && !self.saved.needs_work(&test.id) {
+            // Grading an applied answer tells the student nothing, except as part of a stage that they must finish.
+            return is_of_stage && self.is_stage_new;
+        }
+        is_of_stage || self.saved.has_ever_passed(&test.id)
     }
 
     /// A test's grade on this version, from any command.
@@ -324,7 +332,7 @@ impl<'a> Guide<'a> {
 
     /// The test that the screen is about, unless nothing is open.
     fn focus(&self) -> Option<&'a Test> {
-        let open = self.scope(&self.stage.id).filter(|test| self.saved.is_open(&test.id));
+        let open = self.scope(&self.stage.id).filter(|test| self.saved.needs_work(&test.id));
         let first = || open.min_by_key(|test| (!test.is_checkpoint, task_order(test)));
         self.chosen.or(self.shown.as_ref().map(|shown| shown.test)).or_else(first)
     }
@@ -343,7 +351,6 @@ impl<'a> Guide<'a> {
 
     /// True if following the course again would lead to another test.
     pub(super) fn has_left_course(&self) -> bool {
-        let is_due = |stage: &Stage| !stage.is_further && !self.has_been_written(stage);
-        !self.follows_course() || (self.started.is_some() && self.catalog.stages.iter().any(is_due))
+        !self.follows_course() || (self.stage.is_further && self.required_stage().is_some())
     }
 }

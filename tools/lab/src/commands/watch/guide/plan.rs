@@ -25,7 +25,7 @@ impl<'a> Guide<'a> {
         // An edit most likely affects the latest stages, and those that it may have fixed.
         let mut stages = Vec::from_iter(self.catalog.stages.iter().rev());
         stages.sort_by_cached_key(|Stage { id, .. }| {
-            (*id != self.stage.id, !self.saved.of_stage(id).any(|grade| grade.is_regression))
+            (*id != self.stage.id, !self.catalog.tests_of(id).any(|test| self.saved.is_regression(&test.id)))
         });
         let due = |stage: &str, is_checkpoint: bool| {
             Vec::from_iter(

@@ -238,7 +238,7 @@ fn a_checkpoint_belongs_to_the_task_whose_code_it_tests() {
 }
 
 #[test]
-fn a_stage_opens_with_its_task_until_the_next_edit() {
+fn a_stage_opens_with_its_task_beside_its_failure() {
     let catalog = sample_catalog();
     let all: Vec<&str> = catalog.tests_of("2c").map(|test| test.id.as_str()).collect();
     // Nothing calls the `todo!` of 2C, so its tests fail with a report.
@@ -248,6 +248,7 @@ fn a_stage_opens_with_its_task_until_the_next_edit() {
             let mut results: Vec<TestResult> = guide.next_batch().iter().map(|test| code.run(test)).collect();
             for result in &mut results {
                 result.grade.rule = None;
+                result.grade.summary += "S0 forgot its vote";
             }
             guide.update(&code.version(), Update::Graded(results));
         }
@@ -261,10 +262,11 @@ fn a_stage_opens_with_its_task_until_the_next_edit() {
         "{text}"
     );
 
+    assert!(text.contains("\nFAIL 2c::vote_is_saved: S0 forgot its vote"), "{text}");
+
     let mut restarted = Guide::new(&catalog, Vec::new(), BTreeSet::new());
     restarted.saved = guide.saved.clone();
-    assert!(finish(&mut restarted, &arrived).starts_with("Next: 2c::vote_is_saved"));
-    restarted.choose(catalog.test("2c::vote_is_saved"));
+    assert!(finish(&mut restarted, &arrived).starts_with("You are at task 1."));
     assert!(matches!(restarted.screen().body, WatchBody::Report(_)));
 
     finish(&mut guide, &code(("2c", 3), &all));

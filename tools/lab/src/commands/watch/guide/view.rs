@@ -5,7 +5,7 @@ use labgrading::{Stage, Test};
 use super::Guide;
 use crate::kit::prerequisites::builds_on;
 use crate::kit::tasks::{owning_task, task_order};
-use crate::run::next_step::{Work, is_general};
+use crate::run::next_step::{is_failure, is_general};
 use crate::show::{WatchBody, WatchScreen, and_more};
 
 impl<'a> Guide<'a> {
@@ -13,19 +13,23 @@ impl<'a> Guide<'a> {
         let report = self.shown.as_ref().and_then(|shown| Some((shown, shown.report.as_ref()?)));
         let (body, is_outdated, banner) = match (&self.error, report) {
             (Some(error), _) => (WatchBody::Error(error.clone()), !self.news.has_failed, None),
-            (_, Some((shown, report))) if !shown.is_opening => {
+            (_, Some((shown, report))) if !self.follows_completion(shown.test) => {
                 (WatchBody::Report(report.clone()), shown.is_outdated, self.banner(shown.test))
             }
             (None, _) => (WatchBody::Guidance(self.guidance()), false, None),
         };
         let scope = Vec::from_iter(self.catalog.tests.iter().filter(|test| self.is_in_scope(test)));
-        let is_regression = |test: &&Test| self.result(test).is_some_and(|grade| grade.is_regression);
+        let is_regression = |test: &&Test| self.result(test).is_some() && self.saved.is_regression(&test.id);
         let mut regressions = Vec::from_iter(scope.iter().copied().filter(is_regression));
         let best = regressions.first().and_then(|first| self.best_in(first.stage()));
         let focus = self.focus();
         regressions
             .sort_by_key(|test| [focus, best].map(|first| first.is_none_or(|first| first.id != test.id)));
         let has_long_tests = self.scope(&self.stage.id).any(|test| !test.is_checkpoint);
+        let mut grades = self.saved.clone();
+        grades
+            .tests
+            .retain(|id, _| self.catalog.test(id).is_some_and(|test| self.current_grade(test).is_some()));
         WatchScreen {
             offers: if matches!(body, WatchBody::Guidance(_)) { self.offers() } else { Vec::new() },
             stage: self.stage,
@@ -33,7 +37,7 @@ impl<'a> Guide<'a> {
             focus,
             scope,
             regressions,
-            grades: self.saved.filter_map(|id, _| self.current_grade(self.catalog.test(id)?).cloned()),
+            grades,
             awaited_task: self.unwritten_task(&self.stage.id).filter(|_| has_long_tests),
             warnings: self.news.warnings.clone(),
             compiler_warning: self.news.compiler_warning.clone(),
@@ -44,15 +48,18 @@ impl<'a> Guide<'a> {
         }
     }
 
-    fn work(&self) -> Work<'_> {
-        let has_answers = self.news.completed.is_some_and(|stage| self.answers.contains(&stage.id));
-        Work::new(self.catalog, &self.saved, self.version.clone()).after(self.news.completed, has_answers)
+    /// True if the failure of `test` shares the screen with the news of a completed stage, and so is only summarized.
+    pub(super) fn follows_completion(&self, test: &Test) -> bool {
+        self.news.completed.is_some()
+            && test.task == Some(1)
+            && self.saved.is_of_new_task(self.catalog, test)
+            && self.result(test).is_some_and(|grade| !is_general(grade))
     }
 
     /// The optional stages to offer. While another stage is under way, only those that a completion has just opened.
     fn offers(&self) -> Vec<&'a Stage> {
         let work = self.work();
-        let next = work.stage().filter(|next| next.lab() == self.stage.lab()).unwrap_or(self.stage);
+        let next = work.position().stage.filter(|next| next.lab() == self.stage.lab()).unwrap_or(self.stage);
         let open =
             work.open_stages().into_iter().filter(|stage| stage.id != self.stage.id && stage.id != next.id);
         let is_due = |stage: &&Stage| match self.news.completed {
@@ -83,8 +90,14 @@ impl<'a> Guide<'a> {
             }
             Some(fixed) => Some(format!("{} now passes. Another test fails:", fixed.id)),
             None => {
-                let (location, _) = self.work().blocking_todo(task?)?;
-                Some(format!("Task {} still has a `todo!`, at {location}.", owning_task(task?)?))
+                let number = owning_task(task?)?;
+                match self.work().blocking_todo(task?) {
+                    Some((location, _)) => Some(format!("Task {number} still has a `todo!`, at {location}.")),
+                    None if is_next_task => {
+                        Some(format!("You are at task {number}. Press b to read what to write."))
+                    }
+                    None => None,
+                }
             }
         }
     }
@@ -100,25 +113,30 @@ impl<'a> Guide<'a> {
             (_, Some(fixed)) => format!("{} now passes.\n\n", fixed.id),
             (None, None) => String::new(),
         };
-        let is_first_run = self.saved.tests.is_empty()
-            || self.started.is_some_and(|stage| self.saved.of_stage(&stage.id).next().is_none());
+        let is_first_run = self.saved.of_stage(&self.stage.id).next().is_none() && news.is_empty();
         let step = match self
             .focus()
             .filter(|_| self.shown.is_some() || self.chosen.is_some() || is_first_run)
         {
-            Some(test) if self.shown.as_ref().is_some_and(|shown| shown.is_opening && !shown.is_outdated) => {
-                work.opening(test)
-            }
             Some(test) if self.result(test).is_none() => work.guidance(test),
             Some(test) if work.blocking_todo(test).is_some() => work.guidance(test) + &self.other_failures(),
+            Some(test) if self.saved.tests[&test.id].class.is_some_and(is_failure) => format!(
+                "{}\nFAIL {id}: {}\nFor its report: cargo lab test {id}",
+                work.heading(test),
+                self.saved.tests[&test.id].summary,
+                id = test.id
+            ),
             Some(test) if !self.has_report(test) => {
                 format!("{}: {}", test.id, self.saved.tests[&test.id].summary)
             }
             _ if is_running && !news.is_empty() => String::new(),
             _ if is_running => "The tests are running.".into(),
-            _ if self.selected.is_empty() && work.stage().is_none() => work.finished(""),
+            _ if self.selected.is_empty() && work.position().test.is_none() => work.finished(""),
             _ if self.selected.is_empty() => work.after(None, false).describe(""),
-            _ => match work.stage().filter(|next| next.lab() == self.stage.lab() && next.id != self.stage.id)
+            _ => match work
+                .position()
+                .stage
+                .filter(|next| next.lab() == self.stage.lab() && next.id != self.stage.id)
             {
                 Some(next) => format!(
                     "Next: {} {}. Press n to continue with the course.",

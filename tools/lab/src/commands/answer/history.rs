@@ -1,0 +1,186 @@
+//! Writes an answer into the kit, and undoes that. Each is one transaction over the files, the record and the progress.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::PathBuf;
+
+use labgrading::{Catalog, Test, text_hash};
+use serde::{Deserialize, Serialize};
+
+use crate::error::Error;
+use crate::kit::applied::{self, Applied, AppliedLab, hashes, read_lab};
+use crate::kit::{Kit, backups};
+use crate::os::archive::Files;
+use crate::os::transaction::Change;
+use crate::run::saved_grades::{self, SavedGrades};
+use crate::students::{is_graded, is_of_lab, labs, up_to_lab};
+
+/// The folder that has a numbered [`State`] from before each `--apply`.
+const UNDO: &str = ".raftlab/undo";
+
+/// All graded files of some labs, by the lab's ID.
+pub(in crate::commands) type Labs = BTreeMap<String, Files>;
+
+/// Everything that `--apply` and `--undo` replace.
+#[derive(Serialize, Deserialize)]
+struct State {
+    labs: Labs,
+    applied: Applied,
+    progress: SavedGrades,
+}
+
+/// What a transaction has done to the student's files.
+pub(in crate::commands) struct Outcome {
+    /// Each changed path, and whether its file was removed.
+    pub(super) changed: Vec<(String, bool)>,
+    /// The folder with the files that had the student's own work, if any did.
+    pub(in crate::commands) backup: Option<PathBuf>,
+}
+
+/// The kit's history, as one command sees it.
+pub(in crate::commands) struct History<'a> {
+    kit: &'a Kit,
+    /// The kit's files as they were released.
+    released: &'a Files,
+    /// The number of earlier commands that can be undone.
+    length: usize,
+}
+
+impl<'a> History<'a> {
+    pub(in crate::commands) fn open(kit: &'a Kit, released: &'a Files) -> History<'a> {
+        let length = (1..).take_while(|&number| kit.root().join(entry(number)).is_file()).count();
+        History { kit, released, length }
+    }
+
+    /// Replaces the files of some labs. `is_undone` holds for the tests, in any lab, that then lack their code.
+    pub(in crate::commands) fn apply(
+        &self,
+        catalog: &Catalog,
+        new: Labs,
+        is_undone: impl Fn(&Test) -> bool,
+    ) -> Result<Option<PathBuf>, Error> {
+        let present = self.present()?;
+        let mut next =
+            State { labs: new, applied: present.applied.clone(), progress: present.progress.clone() };
+        for id in next.labs.keys() {
+            let mut files = BTreeMap::new();
+            for lab in up_to_lab(id) {
+                files
+                    .insert(lab.id.clone(), hashes(next.labs.get(&lab.id).unwrap_or(&present.labs[&lab.id])));
+            }
+            next.applied.insert(id.clone(), AppliedLab { files, tests: BTreeSet::new() });
+        }
+        // A lab that already has the answer keeps its grades, and its line ends.
+        let supplied: Vec<String> = next.labs.keys().cloned().collect();
+        next.labs.retain(|id, files| hashes(files) != hashes(&present.labs[id]));
+        for test in &catalog.tests {
+            let record = next.applied.get_mut(test.lab());
+            if is_undone(test) {
+                next.progress.forget(&test.id);
+                if let Some(record) = record {
+                    record.tests.remove(&test.id);
+                }
+            } else if let Some(record) = record
+                && supplied.iter().any(|id| id == test.lab())
+            {
+                record.tests.insert(test.id.clone());
+                if next.labs.contains_key(test.lab()) {
+                    next.progress.forget(&test.id);
+                }
+                next.progress.note_as_written(&test.id);
+            }
+        }
+        if next.labs.is_empty() && next.applied == present.applied {
+            return Ok(None);
+        }
+
+        // One command may replace labs in two steps, and one `--undo` takes back both.
+        let path = entry(self.length + 1);
+        let mut before = if self.kit.root().join(&path).is_file() {
+            self.read(&path)?
+        } else {
+            State { labs: Labs::new(), applied: present.applied.clone(), progress: present.progress.clone() }
+        };
+        for id in &supplied {
+            before.labs.entry(id.clone()).or_insert_with(|| present.labs[id].clone());
+        }
+        Ok(self.commit(&present, next, (&path, Some(&json(&before))))?.backup)
+    }
+
+    /// Restores the files and the progress from before the last `--apply`.
+    pub(in crate::commands) fn undo(&self) -> Result<Outcome, Error> {
+        if self.length == 0 {
+            let mut text = String::from("there is no `answer --apply` to undo");
+            if self.kit.root().join(backups::BACKUPS).is_dir() {
+                text += &format!("\nCopies of your replaced files are in {}.", backups::BACKUPS);
+            }
+            return Err(Error::Usage(text));
+        }
+        let path = entry(self.length);
+        self.commit(&self.present()?, self.read(&path)?, (&path, None))
+    }
+
+    fn present(&self) -> Result<State, Error> {
+        let mut files = Labs::new();
+        for lab in labs() {
+            files.insert(lab.id.clone(), read_lab(self.kit, lab)?);
+        }
+        Ok(State { labs: files, applied: applied::read(self.kit)?, progress: saved_grades::read(self.kit)? })
+    }
+
+    fn read(&self, path: &str) -> Result<State, Error> {
+        let file = self.kit.root().join(path);
+        let content = fs::read(&file).map_err(|error| Error::file("read", &file, &error))?;
+        let fits_kit = |(id, files): (&String, &Files)| {
+            let lab = labs().iter().find(|lab| lab.id == *id);
+            lab.is_some_and(|lab| files.keys().all(|path| is_of_lab(path, lab) && is_graded(path)))
+        };
+        match serde_json::from_slice::<State>(&content) {
+            Ok(state) if state.labs.iter().all(fits_kit) => Ok(state),
+            _ => Err(Error::Kit(format!(
+                "{path} is damaged, so nothing was changed\nCopies of your replaced files are in {}.",
+                backups::BACKUPS
+            ))),
+        }
+    }
+
+    /// Goes from the `present` state to the `next`, and writes or removes an `entry` of the history.
+    fn commit(&self, present: &State, next: State, entry: Change<'_>) -> Result<Outcome, Error> {
+        let mut files: BTreeMap<&str, Option<&[u8]>> = BTreeMap::new();
+        let mut own = Vec::new();
+        for (id, new) in &next.labs {
+            let old = &present.labs[id];
+            for path in old.keys().chain(new.keys()).filter(|path| old.get(*path) != new.get(*path)) {
+                files.insert(path, new.get(path).map(Vec::as_slice));
+            }
+            let answer = present.applied.get(id).and_then(|record| record.files.get(id));
+            for (path, content) in old.iter().filter(|(path, _)| files.contains_key(path.as_str())) {
+                let hash = text_hash(content);
+                let is_skeleton = self.released.get(path).is_some_and(|skeleton| text_hash(skeleton) == hash);
+                let is_answer = answer.is_some_and(|answer| answer.get(path) == Some(&hash));
+                if !is_skeleton && !is_answer {
+                    own.push(path.as_str());
+                }
+            }
+        }
+        let record = json(&next.applied);
+        let progress = json(&next.progress.in_new_epoch());
+        // An open `watch` reads these as soon as the files change.
+        let mut changes: Vec<Change<'_>> =
+            vec![(applied::RECORD, Some(&record)), (saved_grades::EPOCH_START, Some(&progress))];
+        changes.extend(files.clone());
+        // If the process is killed halfway, the entry is there, so `--undo` repairs the kit.
+        changes.insert(if entry.1.is_some() { 0 } else { changes.len() }, entry);
+        let backup = backups::apply(self.kit.root(), &changes, &own)?;
+        let changed = files.into_iter().map(|(path, content)| (path.to_owned(), content.is_none())).collect();
+        Ok(Outcome { changed, backup })
+    }
+}
+
+fn entry(number: usize) -> String {
+    format!("{UNDO}/{number}.json")
+}
+
+fn json(value: &impl Serialize) -> Vec<u8> {
+    serde_json::to_vec(value).expect("it consists of plain data")
+}
