@@ -1,5 +1,6 @@
-//! Rebuilds the student's code when it changes, and keeps the last successful build.
+//! Rebuilds the student's code when it changes while a page is open, and keeps the last successful build.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
 use lab::Error;
@@ -49,6 +50,8 @@ pub(crate) struct Status {
 pub(crate) struct Builds {
     task: Option<Task>,
     status: Mutex<Status>,
+    /// True if a page has asked for the status since the files were last checked.
+    is_polled: AtomicBool,
     /// The inputs of the last build. Locked during a build.
     attempted: Mutex<Option<(Subject, Sources)>>,
     /// Each run of a scenario holds this for reading.
@@ -73,6 +76,17 @@ impl Builds {
 
     pub(crate) fn status(&self) -> Status {
         lock(&self.status).clone()
+    }
+
+    /// The status, for a page. An open page asks for it regularly.
+    pub(crate) fn poll(&self) -> Status {
+        self.is_polled.store(true, Ordering::Relaxed);
+        self.status()
+    }
+
+    /// Like [`Builds::update`], if a page is open. A build for nobody would only make `watch` wait.
+    pub(crate) fn update_if_polled(&self, kit: &Kit) -> Result<(), Error> {
+        if self.is_polled.swap(false, Ordering::Relaxed) { self.update(kit, None) } else { Ok(()) }
     }
 
     /// Builds the student's code if it has changed, or if `subject` has. Fails only if interrupted; other errors go into
@@ -129,4 +143,27 @@ impl Builds {
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_is_built_only_after_a_page_has_polled() {
+        let folder = tempfile::tempdir().unwrap();
+        let kit = Kit::at(folder.path().into(), folder.path().join("target"));
+        // Each attempt fails at once, and leaves an error.
+        let builds =
+            Builds::new(Task::RunTest(RecordedRun { run: "2a::none".into(), seed: Some(1), keep: None }));
+        for (code, has_page) in [("// one", false), ("// two", true), ("// three", false), ("// three", true)]
+        {
+            lab::os::disk::write(&kit.root().join("labraft/src/raft.rs"), code).unwrap();
+            if has_page {
+                builds.poll();
+            }
+            builds.update_if_polled(&kit).unwrap();
+            assert_eq!(lock(&builds.status).errors.take().is_some(), has_page, "{code}");
+        }
+    }
 }

@@ -98,7 +98,7 @@ fn serve(arguments: &Arguments) -> Result<(), Error> {
     let what = if !arguments.no_open && os::open_url(&url) { "opening" } else { "the cluster is at" };
     let how_to_quit = if interrupt::is_background_job() { "" } else { "press Ctrl-C to quit\n" };
     put(format_args!("{what} {url}\n{how_to_quit}"));
-    while !interrupt::requested() && site.builds.update(&site.kit, None).is_ok() {
+    while !interrupt::requested() && site.builds.update_if_polled(&site.kit).is_ok() {
         thread::sleep(POLL_INTERVAL);
     }
     site.builds.shut_down();

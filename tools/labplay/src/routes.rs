@@ -122,7 +122,7 @@ impl Site {
             ("GET", "session") => (Content::Json, json!(self.session).to_string()),
             ("GET", "scenario") => (Content::Text, self.scenario.text()?),
             ("GET", "build") => {
-                let mut status = json!(self.builds.status());
+                let mut status = json!(self.builds.poll());
                 status["scenario"] = json!(self.scenario.text().ok().map(|text| bytes_hash(text.as_bytes())));
                 (Content::Json, status.to_string())
             }

@@ -265,5 +265,6 @@ fn ctrl_c_ends_a_run() {
 fn ctrl_c_ends_a_build() {
     let server = Server::start("// one");
     save(&server.kit, "// hang");
+    server.get("build");
     server.assert_clean_exit();
 }

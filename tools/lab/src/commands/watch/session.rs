@@ -285,10 +285,10 @@ impl<'a> Session<'a> {
         let arguments = vec![command.to_owned(), argument.to_owned()];
         if !self
             .jobs
-            .get_mut(command)
+            .get(command)
             .is_some_and(|job| command == "search" && job.arguments == arguments && job.is_running())
         {
-            let job = Job::start(arguments)
+            let job = Job::start(arguments, command == "play", self.jobs.remove(command))
                 .map_err(|error| Error::Kit(format!("cannot start {command}: {error}")))?;
             self.jobs.insert(command, job);
         }
