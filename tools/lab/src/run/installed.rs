@@ -9,9 +9,17 @@ use std::path::{Path, PathBuf};
 
 use crate::os::nonce;
 
+/// The file beside a program that its users lock. NFS locks a file exclusively only if it is open for writing, which a
+/// running program cannot be.
+const IN_USE: &str = "in-use";
+
 /// Keeps `program` from being deleted until the result is dropped. Where locks do not work, nothing is deleted.
 pub(crate) fn mark_in_use(program: &Path) -> Option<File> {
-    File::open(program).ok().filter(|file| file.lock_shared().is_ok())
+    open_lock(program.parent()?).ok().filter(|file| file.lock_shared().is_ok())
+}
+
+fn open_lock(place: &Path) -> io::Result<File> {
+    File::options().read(true).write(true).create(true).truncate(false).open(place.join(IN_USE))
 }
 
 /// Finds or makes a copy of `built` in `folder`, marks it as in use, and deletes the unused copies of other builds.
@@ -63,9 +71,7 @@ fn delete_unless_in_use(place: &Path) -> io::Result<()> {
         File::open(place)?.try_lock()?;
         return fs::remove_file(place);
     }
-    for entry in fs::read_dir(place)? {
-        File::open(entry?.path())?.try_lock()?;
-    }
+    open_lock(place)?.try_lock()?;
     fs::remove_dir_all(place)
 }
 
