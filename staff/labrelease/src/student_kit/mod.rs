@@ -114,6 +114,7 @@ fn assemble(root: &Path, course_files: Option<&str>) -> Result<(Files, Untracked
     manifest::prune_workspace_dependencies(&mut files)?;
     prune_lockfile(&mut files)?;
     files.extend(OF_STUDENT_KITS.map(|(path, text)| (path.into(), text.into())));
+    files.entry(".gitattributes".into()).or_default().extend(include_bytes!("texts/gitattributes"));
     begin_with(include_str!("texts/start.md"), &mut files);
     files.extend(own);
     untracked.included.retain(|path| files.contains_key(path));

@@ -2,6 +2,8 @@
 //!
 //! After a deliberate change to a student kit, regenerate its checksums with `cargo lab doctor --write-list`.
 
+use std::process::Command;
+
 use crate::error::Error;
 use crate::kit::checksums::{self, Change};
 use crate::kit::identity::{IDENTITY, Identity};
@@ -32,6 +34,7 @@ pub(crate) fn examine(kit: &Kit) -> Result<bool, Error> {
         .into_iter()
         .chain(identity)
         .chain(students_files(kit))
+        .chain(ignored_files(kit))
         .chain(remedies)
         .chain(files)
     {
@@ -81,7 +84,8 @@ fn parse_version(line: &str) -> Option<(u32, u32)> {
 
 #[cfg(unix)]
 fn space(kit: &Kit) -> Diagnosis {
-    match rustix::fs::statvfs(kit.root()) {
+    let folder = kit.target().ancestors().find(|folder| folder.exists()).unwrap_or(kit.root());
+    match rustix::fs::statvfs(folder) {
         Ok(disk) => {
             let free = disk.f_bavail * disk.f_frsize;
             let gib = free as f64 / f64::from(1 << 30);
@@ -111,6 +115,32 @@ fn students_files(kit: &Kit) -> Vec<Diagnosis> {
     problems.iter().map(|text| Diagnosis { is_ok: false, text: text.replace('\n', "\n      ") }).collect()
 }
 
+/// The student's files that a commit would leave out.
+fn ignored_files(kit: &Kit) -> Vec<Diagnosis> {
+    // Without Git or a repository, there is nothing to report.
+    let git_files = |arguments: &[&str]| -> Vec<String> {
+        let output =
+            Command::new("git").current_dir(kit.root()).args(["ls-files", "-z"]).args(arguments).output();
+        let listing = output.map(|output| output.stdout).unwrap_or_default();
+        String::from_utf8_lossy(&listing).split_terminator('\0').map(String::from).collect()
+    };
+    // An enclosing repository may have nothing to do with the kit.
+    if !kit.root().join(".git").exists() && git_files(&["Cargo.toml"]).is_empty() {
+        return Vec::new();
+    }
+    let mut arguments = vec!["--others", "--ignored", "--exclude-standard"];
+    arguments.extend(students::labs().iter().map(|lab| lab.package.as_str()));
+    let mut findings = Vec::new();
+    for path in git_files(&arguments).iter().filter(|path| students::is_graded(path)) {
+        let text = format!(
+            "Git ignores {path}, so your commits lack it\n      To find the rule: git check-ignore -v {}",
+            laboutput::internal::quoted(path.as_ref())
+        );
+        findings.push(Diagnosis { is_ok: false, text });
+    }
+    findings
+}
+
 /// Says what to do about the changes that can affect the build, if there are any.
 fn remedies(kit: &Kit) -> Result<Option<Diagnosis>, Error> {
     let changes = ungraded::changes(kit)?;
@@ -120,7 +150,7 @@ fn remedies(kit: &Kit) -> Result<Option<Diagnosis>, Error> {
 
 /// Compares the kit's files with their checksums.
 fn files(kit: &Kit) -> Result<Diagnosis, Error> {
-    let changes = checksums::changes(kit)?;
+    let changes = pristine::damage(kit)?;
     if changes.is_empty() {
         return Ok(Diagnosis { is_ok: true, text: "all files of the kit are unchanged".into() });
     }

@@ -26,6 +26,9 @@ pub const ORIGINAL: &str = "kit-files.tar";
 /// Where an update puts the new versions of files that the student has edited. Git and the grader ignore this folder.
 const NEW_VERSIONS: &str = "target/lab/new";
 
+/// The folders whose files commands need, although not all of them have checksums.
+const NEEDED: [&str; 4] = ["experiments/", "handouts/", "labrpc/", "tools/"];
+
 /// The maximum number of items that a message lists.
 const LISTED_MAX: usize = 20;
 
@@ -98,10 +101,28 @@ pub(crate) fn released(kit: &Kit, path: &str) -> Option<String> {
     Some(text)
 }
 
+/// The files that do not match their checksums, and any others that are missing although a command needs them.
+pub(crate) fn damage(kit: &Kit) -> Result<Vec<checksums::Change>, Error> {
+    let mut changes = checksums::changes(kit)?;
+    let mut needed = vec![ORIGINAL.to_owned()];
+    if kit.root().join(ORIGINAL).is_file() {
+        // Students may do without the settings of editors and of GitHub, and without the answers.
+        let is_needed = |path: &String| NEEDED.iter().any(|folder| path.starts_with(folder));
+        needed.extend(read(kit.root())?.into_keys().filter(is_needed));
+    }
+    for file in needed {
+        if !checksums::is_listed(&file) && !kit.root().join(&file).exists() {
+            changes.push(checksums::Change { what: "missing", file });
+        }
+    }
+    Ok(changes)
+}
+
 /// Restores the kit's files that have changed or are missing, and keeps a copy of the changed ones. The student's own
 /// files are not touched.
 pub(crate) fn restore(kit: &Kit) -> Result<(), Error> {
-    let (original, changes) = (read(kit.root())?, checksums::changes(kit)?);
+    let original = read(kit.root())?;
+    let changes = damage(kit)?;
     let (restored, added): (Vec<&str>, Vec<&str>) =
         changes.iter().map(|change| change.file.as_str()).partition(|path| original.contains_key(*path));
     let writes = Vec::from_iter(restored.iter().map(|path| (*path, Some(original[*path].as_slice()))));
