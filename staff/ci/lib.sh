@@ -199,3 +199,10 @@ stop_cluster() {
     "$@" --data "$data" stop
     wait "$supervisor"
 }
+
+# redis SERVER COMMAND: prints the last line of the reply. redis-cli may not be installed.
+redis() {
+    exec 3<>"/dev/tcp/127.0.0.1/$((port + $1))"
+    printf '%s\r\nQUIT\r\n' "$2" >&3
+    tr -d '\r' <&3 | sed '$d' | tail -1
+}

@@ -145,7 +145,11 @@ impl Operation {
             }
             Err(Refusal::TooMany) => Reply::error(TOO_MANY),
             Err(Refusal::Unimplemented(Unimplemented(what))) => {
-                Reply::error(format!("this command needs code that is not implemented yet: {what}"))
+                let mut text = format!("this command needs code that is not implemented yet: {what}");
+                if matches!(self.action, Action::Swap { .. } | Action::Change(_)) {
+                    text += ". Until then, use GET, SET key value, LAB.APPEND key value, and SET key \"\" to delete";
+                }
+                Reply::error(text)
             }
         }
     }
