@@ -112,6 +112,11 @@ pub(super) fn run_on_new_thread<T: Send + 'static>(
     limits: Limits,
     test: Box<dyn FnOnce(World) -> T + Send>,
 ) -> (Report<T>, Diagnostics) {
+    if cfg!(panic = "abort") {
+        panic!(
+            "a simulation ends threads by unwinding them; remove `panic = \"abort\"` from Cargo's profile or flags"
+        );
+    }
     install_panic_hook();
     // Each run gets a new OS thread, because thread-local state, such as std's hash map keys and the panic count,
     // must not leak from one run to the next.

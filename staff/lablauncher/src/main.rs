@@ -14,6 +14,9 @@ use lab::{Error, os, students};
 use lablauncher::WhichCode;
 
 fn main() -> ExitCode {
+    if let Some(result) = lab::internal::relaunch(&["run", "--package", "lablauncher"]).transpose() {
+        return commands::exit_code(result);
+    }
     let command = commands::command_line().mut_subcommand("test", WhichCode::augment_args);
     commands::exit_code(match command.try_get_matches() {
         // These two accept any trailing arguments, so a staff option would go unnoticed.

@@ -20,6 +20,7 @@ if [ $# -lt 2 ] || [ -z "${SLURM_ARRAY_TASK_ID:-}" ]; then
     exit 2
 fi
 shards=${SHARDS:-$SLURM_ARRAY_TASK_COUNT}
-export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-/tmp/raftlab-$(id -un)}
+# Each course has its own folder.
+export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-/tmp/raftlab-$(id -un)-$(pwd -P | cksum | cut -d' ' -f1)}
 # shellcheck disable=SC2086
 cargo lab grade "$1" ${STAGES:-} "${@:3}" --shard "$SLURM_ARRAY_TASK_ID/$shards" --out "$2"

@@ -23,6 +23,9 @@ pub struct Hints {
     teaches: BTreeMap<String, Vec<String>>,
 }
 
+/// The text of `handouts/hints.toml` when this crate was compiled.
+pub const TEXT: &str = include_str!(concat!(env!("OUT_DIR"), "/hints.toml"));
+
 impl Hints {
     /// The kit's hints.
     ///
@@ -30,8 +33,7 @@ impl Hints {
     ///
     /// Returns a description of the first error in the built-in file.
     pub fn load() -> Result<Hints, String> {
-        Hints::read(include_str!(concat!(env!("OUT_DIR"), "/hints.toml")))
-            .map_err(|error| format!("handouts/hints.toml: {error}"))
+        Hints::read(TEXT).map_err(|error| format!("handouts/hints.toml: {error}"))
     }
 
     /// Parses the text of a hints file, in any language.

@@ -121,7 +121,7 @@ impl Grading for Grader<'_> {
         if self.place.is_some() {
             return Ok(());
         }
-        let kit = self.tree.kit().clone();
+        let kit = lab::internal::for_submissions(self.tree.kit().clone());
         let marker = BuildMarker { file: kit.target().join("kit-was-built"), what: self.what_is_built() };
         if !marker.is_set() {
             say("building the kit; the first time this takes a few minutes");

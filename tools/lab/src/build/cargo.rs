@@ -144,7 +144,7 @@ fn run(
 ) -> Result<Output, Failed> {
     cargo.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let activity = Arc::new(Activity::new());
-    let mut group = Group::start(cargo).map_err(cannot_run)?;
+    let mut group = Group::start(cargo, kit.has_submissions).map_err(cannot_run)?;
     mark.note_group(group.cargo.id())?;
     if interrupt::requested() {
         // This build may have started while the others were being terminated.

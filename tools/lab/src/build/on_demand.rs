@@ -2,10 +2,19 @@
 
 use std::env::consts::EXE_SUFFIX;
 use std::path::PathBuf;
+use std::process::Stdio;
+
+use serde::Deserialize;
 
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::terminal::progress::Progress;
+
+/// Cargo's message about a program that it has built. The path depends on settings such as `build.target`.
+#[derive(Deserialize)]
+struct Artifact {
+    executable: PathBuf,
+}
 
 /// Builds `package`'s binary, with `feature` if given, and returns its path. `what` names it in error messages.
 ///
@@ -25,15 +34,22 @@ pub fn build(
     if let Some(feature) = feature {
         cargo.args(["--features", feature]);
     }
-    let built = cargo.status();
+    let built = cargo.arg("--message-format=json-render-diagnostics").stderr(Stdio::inherit()).output();
     drop(progress);
-    if !built.map_err(|error| Error::Kit(format!("cannot run cargo: {error}")))?.success() {
-        return Err(Error::Kit(format!("cargo could not build {what}; see its output above")));
+    let built = built.map_err(|error| Error::Kit(format!("cannot run cargo: {error}")))?;
+    let mut messages = built.stdout.rsplit(|&byte| byte == b'\n');
+    match messages.find_map(|line| serde_json::from_slice::<Artifact>(line).ok()) {
+        Some(artifact) if built.status.success() => Ok(artifact.executable),
+        _ => Err(Error::Kit(format!("cargo could not build {what}; see its output above"))),
     }
-    Ok(place(kit, package))
 }
 
-/// The path to `package`'s binary.
-pub(crate) fn place(kit: &Kit, package: &str) -> PathBuf {
-    kit.target().join("debug").join(format!("{package}{EXE_SUFFIX}"))
+/// The last build of `package`'s binary, if there is one. Under the same settings, it is beside this program.
+pub(crate) fn last_build(kit: &Kit, package: &str) -> Option<PathBuf> {
+    let name = format!("{package}{EXE_SUFFIX}");
+    let program = match std::env::current_exe() {
+        Ok(own) if own.starts_with(kit.target()) => own.with_file_name(name),
+        _ => kit.target().join("debug").join(name),
+    };
+    program.is_file().then_some(program)
 }

@@ -129,6 +129,9 @@ pub fn cargo_test() -> ExitCode {
 }
 
 fn run(arguments: &Arguments) -> Result<u8, Error> {
+    if let Some(code) = build::launch::relaunch(&["test", "--package", "labtest", "--test", "grade"])? {
+        return Ok(code);
+    }
     match arguments.color.as_str() {
         "always" => ColorChoice::Always.write_global(),
         "never" => ColorChoice::Never.write_global(),

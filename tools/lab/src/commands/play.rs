@@ -22,7 +22,7 @@ use crate::{os, students};
 /// The text of `cargo lab play --help`.
 pub(super) const HELP: &str = "\
 Debug your cluster in a browser. Go back in time, inspect a server's variables, and click a value to see the line \
-that wrote it. The run is repeated whenever you save your code.
+that wrote it. While the page is open, the run is repeated whenever you save your code.
 
   cargo lab play                  a new scenario, with faults of your choice
   cargo lab play 2a::re_election  the last failure of a test
@@ -120,8 +120,7 @@ pub fn play_with(
     runner: Option<Runner>,
     sources: &[PathBuf],
 ) -> Result<u8, Error> {
-    let mut server = Command::new(on_demand::place(kit, "labplay"));
-    match (arguments.kind()?, &arguments.run) {
+    let run = match (arguments.kind()?, &arguments.run) {
         (_, Some(file)) if arguments.check || arguments.retest => {
             return or_students(kit, runner, Subject::of_file(Path::new(file)))?.check(
                 kit,
@@ -129,20 +128,23 @@ pub fn play_with(
                 arguments.strict.then_some("--strict").or(arguments.retest.then_some("--retest")),
             );
         }
-        (RunKind::Test, Some(id)) => server.args(test_arguments(kit, id, arguments, build)?),
-        (RunKind::Trace, Some(file)) => server.arg(format!("--trace={file}")),
-        (_, Some(file)) => server.arg(format!("--scenario={file}")),
-        (_, None) => server
-            .arg(format!("--servers={}", arguments.servers))
-            .args(arguments.seed.map(|seed| format!("--seed={seed}"))),
+        (RunKind::Test, Some(id)) => test_arguments(kit, id, arguments, build)?,
+        (RunKind::Trace, Some(file)) => vec![format!("--trace={file}")],
+        (_, Some(file)) => vec![format!("--scenario={file}")],
+        (_, None) => vec![
+            format!("--servers={}", arguments.servers),
+            format!("--seed={}", arguments.seed.unwrap_or(1)),
+        ],
     };
+    let mut server =
+        Command::new(on_demand::build(kit, "labplay", None, "the web server", "building the web server")?);
+    server.args(run);
     server.args(arguments.clients.map(|clients| format!("--clients={clients}")));
     server.args(arguments.port.map(|port| format!("--port={port}")));
     server.args(arguments.no_open.then_some("--no-open"));
     if let Some(Runner { program, options, .. }) = &runner {
         server.arg("--runner").arg(program).args(["--options", options]);
     }
-    on_demand::build(kit, "labplay", None, "the web server", "building the web server")?;
     os::exec(server.args(sources))
 }
 

@@ -142,6 +142,8 @@ pub struct Kit {
     sandbox: Option<Sandbox>,
     /// Cargo configuration overrides, as `KEY=VALUE`.
     cargo_config: Vec<String>,
+    /// True if it builds other people's code, whose compilers need a memory limit.
+    pub(crate) has_submissions: bool,
 }
 
 /// The kit's hints, which are parsed on first use.
@@ -171,7 +173,7 @@ impl Kit {
     /// The kit at `root`. Each copy needs its own target folder: cargo names its output after a package's path *within*
     /// the workspace, so copies that share a target folder would overwrite each other's files.
     pub fn at(root: PathBuf, target: PathBuf) -> Kit {
-        Kit { root, target, sandbox: None, cargo_config: Vec::new() }
+        Kit { root, target, sandbox: None, cargo_config: Vec::new(), has_submissions: false }
     }
 
     /// Returns the kit, configured to build and run its code in `sandbox`.
@@ -276,6 +278,8 @@ impl Kit {
         cargo.current_dir(&self.root).env("CARGO_TARGET_DIR", &self.target);
         // A user's settings could make copies of the kit share their artifacts, or colour the lines that are parsed.
         cargo.env("CARGO_BUILD_BUILD_DIR", &self.target).env("CARGO_TERM_COLOR", "never");
+        // The simulator ends a thread by unwinding it.
+        cargo.env("CARGO_PROFILE_DEV_PANIC", "unwind");
         cargo.args(self.cargo_config.iter().flat_map(|setting| ["--config", setting]));
         cargo
     }

@@ -22,7 +22,8 @@ const CPU_SECONDS: u64 = 300;
 /// The environment variable that overrides [`CPU_SECONDS`].
 const CPU_SECONDS_VARIABLE: &str = "LAB_COMPILER_SECONDS";
 
-/// The address space limit for each compiler, in bytes. The kit's largest crate needs a fifth of this.
+/// The address space limit for each compiler of a submission, in bytes. The kit's largest crate needs a fifth of this.
+/// The user's own builds have no limit, because some linkers, such as mold, reserve more than they use.
 pub(crate) const MEMORY: u64 = 4 << 30;
 
 /// The time after which a build is considered stuck and is terminated.
@@ -46,12 +47,12 @@ pub(crate) struct Group {
 
 impl Group {
     /// Starts cargo.
-    pub(crate) fn start(mut cargo: Command) -> io::Result<Group> {
+    pub(crate) fn start(mut cargo: Command, limits_memory: bool) -> io::Result<Group> {
         #[cfg(unix)]
         std::os::unix::process::CommandExt::process_group(&mut cargo, 0);
         let cargo = cargo.spawn()?;
         let id = cargo.id();
-        limit(id);
+        limit(id, limits_memory);
         BUILDING.lock().unwrap_or_else(PoisonError::into_inner).push(id);
         let (over, is_over) = mpsc::channel::<()>();
         thread::spawn(move || {
@@ -168,11 +169,15 @@ fn exists(_id: u32) -> bool {
 
 /// Sets resource limits for a process and its descendants.
 #[cfg(target_os = "linux")]
-fn limit(id: u32) {
+fn limit(id: u32, limits_memory: bool) {
     use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
     let process = i32::try_from(id).ok().and_then(Pid::from_raw);
-    for (resource, limit) in [(Resource::Cpu, cpu_seconds()), (Resource::As, MEMORY)] {
+    let mut limits = vec![(Resource::Cpu, cpu_seconds())];
+    if limits_memory {
+        limits.push((Resource::As, MEMORY));
+    }
+    for (resource, limit) in limits {
         // At the hard limit the process would be killed without an explanation.
         let limit = Rlimit { current: Some(limit), maximum: Some(limit + limit / 10 + 1) };
         // If the machine has stricter limits, those apply.
@@ -181,7 +186,7 @@ fn limit(id: u32) {
 }
 
 #[cfg(not(target_os = "linux"))]
-fn limit(_id: u32) {}
+fn limit(_id: u32, _limits_memory: bool) {}
 
 #[cfg(test)]
 mod tests {

@@ -136,19 +136,19 @@ pub fn become_program(kit: &Kit, program: &Path, command: &str, arguments: &Clus
 ///
 /// Same as [`build`].
 pub fn run(kit: &Kit, code: Code, command: &str, arguments: &ClusterArguments) -> Result<u8, Error> {
-    let program = on_demand::place(kit, PACKAGE);
     let is_control_command = command == "cluster" && arguments.is_control_command();
     // A control command goes to the running servers, so the current state of the student's files is irrelevant.
     if is_control_command {
         require_unix()?;
-        if !program.is_file() {
-            compile(kit, code)?;
-        }
+        let program = match on_demand::last_build(kit, PACKAGE) {
+            Some(program) => program,
+            None => compile(kit, code)?,
+        };
         return Err(become_program(kit, &program, command, arguments));
     }
     let starts = command == "cluster" && !arguments.asks_for_help();
     let ports = if starts { Some(ReservedPorts::take(&arguments.words)?) } else { None };
-    build(kit, code)?;
+    let program = build(kit, code)?;
     let port = ports.and_then(ReservedPorts::release).into_iter().flatten();
     let arguments = ClusterArguments { words: arguments.words.iter().cloned().chain(port).collect() };
     Err(become_program(kit, &program, command, &arguments))

@@ -1,0 +1,125 @@
+//! Makes sure that a program which Cargo has started is this kit's own, and builds where the user's settings say.
+//!
+//! Cargo names its artifacts after a package's path *within* the workspace. So in a target folder that two kits share,
+//! it may take one kit's code for the other's (<https://github.com/rust-lang/cargo/issues/12516>). The first kit owns
+//! such a folder. Once a second one appears, each starts again in a subfolder of its own.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::{env, fs};
+
+use labgrading::bytes_hash;
+use labgrading::internal::{CATALOG_TEXT, HINTS_TEXT};
+use labgrading::text::decode;
+use serde::Deserialize;
+
+use crate::error::Error;
+use crate::kit::Kit;
+use crate::os::{self, disk};
+use crate::terminal::say;
+
+/// The file in a target folder that names the first kit to use it.
+const OWNER: &str = "raftlab-owner";
+
+/// The folder in a shared target folder that has a subfolder for each kit.
+const KITS: &str = "raftlab-kits";
+
+/// The files that the programs contain, each with its text when this program was compiled.
+const BUILT_IN: [(&str, &str); 2] =
+    [("tests/catalog.toml", CATALOG_TEXT), ("handouts/hints.toml", HINTS_TEXT)];
+
+/// Starts this program again if it must use another target folder, and returns its exit code. With `None`, the caller
+/// goes on. `command` has the arguments with which Cargo builds and runs the program.
+///
+/// # Errors
+///
+/// If the program cannot be started, or if it was not built from this kit's catalogue and hints.
+pub fn relaunch(command: &[&str]) -> Result<Option<u8>, Error> {
+    let Ok(kit) = Kit::find() else { return Ok(None) };
+    let Ok(program) = env::current_exe() else { return Ok(None) };
+    let Some(target) = target_of(&kit, &program) else { return Ok(None) };
+    let arguments = env::args_os().skip(1);
+    let is_owner = claim(&target, kit.root());
+    if !is_owner || target.join(KITS).is_dir() {
+        let own = target.join(KITS).join(bytes_hash(name_of(kit.root()).as_bytes()));
+        let mut cargo = Kit::at(kit.root().into(), own.clone()).cargo();
+        cargo.args(command);
+        if own.is_dir() {
+            cargo.arg("--quiet");
+        } else {
+            say(format_args!(
+                "Several kits share Cargo's target folder, so this one builds in\n  {}",
+                own.display()
+            ));
+            if is_owner {
+                carry_grades(&target, &own)?;
+            }
+        }
+        // The arguments may be relative paths.
+        return os::exec(cargo.current_dir(".").arg("--").args(arguments)).map(Some);
+    }
+    check_built_in(&kit)?;
+    if target == kit.target() {
+        return Ok(None);
+    }
+    // The programs that this one starts find the folder in the same way.
+    carry_grades(kit.target(), &target)?;
+    os::exec(Command::new(program).env("CARGO_TARGET_DIR", target).args(arguments)).map(Some)
+}
+
+/// The target folder that Cargo uses for the kit. `None` if `program` is not from there.
+fn target_of(kit: &Kit, program: &Path) -> Option<PathBuf> {
+    #[derive(Deserialize)]
+    struct Metadata {
+        target_directory: PathBuf,
+    }
+
+    let program = program.canonicalize().ok()?;
+    let has_program = |folder: &Path| folder.canonicalize().is_ok_and(|folder| program.starts_with(folder));
+    if has_program(kit.target()) {
+        return Some(kit.target().into());
+    }
+    // Only Cargo knows all the places where `build.target-dir` can be set.
+    let mut cargo = Command::new(env::var_os("CARGO")?);
+    let output = cargo.args(["metadata", "--no-deps", "--format-version=1"]).output().ok()?;
+    let target = serde_json::from_slice::<Metadata>(&output.stdout).ok()?.target_directory;
+    has_program(&target).then_some(target)
+}
+
+/// Makes the kit at `root` the owner of a target folder. False if another kit is.
+fn claim(target: &Path, root: &Path) -> bool {
+    // A kit's usual folder has no marker, so that the two can be moved or copied together.
+    if let Some(kit) = target.parent().filter(|parent| parent.join("tests/catalog.toml").is_file()) {
+        return name_of(kit) == name_of(root);
+    }
+    let file = target.join(OWNER);
+    // If the folder is read-only, nobody else builds in it.
+    let _ = disk::write_first(&file, name_of(root));
+    fs::read_to_string(file).ok().is_none_or(|owner| owner == name_of(root))
+}
+
+fn name_of(root: &Path) -> String {
+    root.canonicalize().as_deref().unwrap_or(root).display().to_string()
+}
+
+/// Copies the saved grades from the kit's previous target folder into one that it has not used yet.
+fn carry_grades(from: &Path, to: &Path) -> Result<(), Error> {
+    match fs::read(from.join("lab/status.json")) {
+        Ok(grades) => disk::write_first(&to.join("lab/status.json"), grades),
+        Err(_) => Ok(()),
+    }
+}
+
+fn check_built_in(kit: &Kit) -> Result<(), Error> {
+    for (path, built_in) in BUILT_IN {
+        let present = fs::read(kit.root().join(path)).ok().and_then(|content| decode(&content));
+        if present.is_some_and(|(text, _)| text != built_in) {
+            return Err(Error::Kit(format!(
+                "this program was built with another version of {path}\n\
+                 Run `cargo clean`, and try again. If you have set Cargo's `build.build-dir`,\n\
+                 end it with {{workspace-path-hash}}, so that kits do not share it."
+            )));
+        }
+    }
+    Ok(())
+}
