@@ -6,8 +6,8 @@ use std::path::PathBuf;
 
 use crate::support::{read, workspace};
 
-/// The programs that a student has on every platform.
-const PROGRAMS: [&str; 6] = ["cargo", "cd", "git", "raftlab", "rustup", "tar"];
+/// The programs that a student has on every platform. Windows has included `tar` and OpenSSH since 2018.
+const PROGRAMS: [&str; 8] = ["cargo", "cd", "git", "raftlab", "rustup", "scp", "ssh", "tar"];
 
 /// The languages of blocks for one kind of shell, each with the words that tell a reader so.
 const SHELLS: [(&str, &[&str]); 2] =
