@@ -10,7 +10,7 @@ use crate::run::scenario::SEARCH_STAGES;
 const MANY_SEEDS: u64 = 1000;
 
 /// Where the course ends for a learner who submits nothing.
-const LAST_PAGE: &str = "To check what you have learned, read:\n      handouts/src/done.md\n";
+const LAST_PAGE: &str = "To check what you have learned, read handouts/src/done.md\n";
 
 impl Work<'_, '_> {
     /// Announces the stage that has just been completed, with its score and follow-up steps. Empty if there is none,
