@@ -10,7 +10,6 @@ use crate::error::Error;
 use crate::kit::Kit;
 use crate::os::archive::Files;
 use crate::os::disk;
-use crate::students::up_to_lab;
 
 /// Where the record is. It is outside the target folder, so `cargo clean` keeps it.
 pub(crate) const RECORD: &str = ".raftlab/applied.json";
@@ -27,23 +26,6 @@ pub(crate) struct AppliedLab {
     pub(crate) files: BTreeMap<String, Hashes>,
     /// The IDs of the tests whose code the answer has.
     pub(crate) tests: BTreeSet<String>,
-}
-
-impl AppliedLab {
-    /// True if `lab` has the files that it had when this answer was applied.
-    pub(crate) fn matches(&self, kit: &Kit, lab: &Lab) -> Result<bool, Error> {
-        Ok(self.files.get(&lab.id) == Some(&hashes(&read_lab(kit, lab)?)))
-    }
-
-    /// Like [`AppliedLab::matches`], for `lab` and all that it builds on.
-    pub(crate) fn matches_up_to(&self, kit: &Kit, lab: &Lab) -> Result<bool, Error> {
-        for lab in up_to_lab(&lab.id) {
-            if !self.matches(kit, lab)? {
-                return Ok(false);
-            }
-        }
-        Ok(true)
-    }
 }
 
 /// Reads the record; empty if no answer has been applied.

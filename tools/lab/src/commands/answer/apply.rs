@@ -6,7 +6,7 @@ use std::path::Path;
 use labgrading::{Catalog, Lab, SeedRange, Stage, Test};
 use laboutput::internal::shown;
 
-use super::history::{History, Labs};
+use super::history::{History, Labs, changes};
 use super::scope::Scope;
 use crate::build;
 use crate::commands::test::verdict;
@@ -79,12 +79,10 @@ pub(super) fn undo(kit: &Kit) -> Result<(), Error> {
 impl Apply<'_> {
     /// True if a lab's files are neither the released ones nor an applied answer.
     fn is_edited(&self, lab: &Lab) -> Result<bool, Error> {
-        if let Some(record) = applied::read(self.kit)?.get(&lab.id)
-            && record.matches(self.kit, lab)?
-        {
-            return Ok(false);
-        }
-        Ok(hashes(&read_lab(self.kit, lab)?) != hashes(&self.skeletons(lab)))
+        let files = hashes(&read_lab(self.kit, lab)?);
+        let records = applied::read(self.kit)?;
+        let answer = records.get(&lab.id).and_then(|record| record.files.get(&lab.id));
+        Ok(answer != Some(&files) && files != hashes(&self.skeletons(lab)))
     }
 
     fn skeletons(&self, lab: &Lab) -> Files {
@@ -155,10 +153,8 @@ impl Apply<'_> {
         let mut changed = BTreeMap::new();
         for lab in labs {
             let answer = self.answer_for(lab)?;
-            let old = hashes(&read_lab(self.kit, lab)?);
-            let new = hashes(&answer);
-            for path in old.keys().chain(new.keys()).filter(|path| old.get(*path) != new.get(*path)) {
-                changed.insert(path.clone(), !new.contains_key(path));
+            for (path, content) in changes(&read_lab(self.kit, lab)?, &answer) {
+                changed.insert(path.to_owned(), content.is_none());
             }
             files.insert(lab.id.clone(), answer);
         }

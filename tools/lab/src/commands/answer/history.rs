@@ -70,9 +70,9 @@ impl<'a> History<'a> {
             }
             next.applied.insert(id.clone(), AppliedLab { files, tests: BTreeSet::new() });
         }
-        // A lab that already has the answer keeps its grades, and its line ends.
+        // A lab that already has the answer keeps its grades, and `--undo` leaves it alone.
         let supplied: Vec<String> = next.labs.keys().cloned().collect();
-        next.labs.retain(|id, files| hashes(files) != hashes(&present.labs[id]));
+        next.labs.retain(|id, files| !changes(&present.labs[id], files).is_empty());
         for test in &catalog.tests {
             let record = next.applied.get_mut(test.lab());
             if is_undone(test) {
@@ -101,7 +101,7 @@ impl<'a> History<'a> {
         } else {
             State { labs: Labs::new(), applied: present.applied.clone(), progress: present.progress.clone() }
         };
-        for id in &supplied {
+        for id in next.labs.keys() {
             before.labs.entry(id.clone()).or_insert_with(|| present.labs[id].clone());
         }
         Ok(self.commit(&present, next, (&path, Some(&json(&before))))?.backup)
@@ -150,9 +150,7 @@ impl<'a> History<'a> {
         let mut own = Vec::new();
         for (id, new) in &next.labs {
             let old = &present.labs[id];
-            for path in old.keys().chain(new.keys()).filter(|path| old.get(*path) != new.get(*path)) {
-                files.insert(path, new.get(path).map(Vec::as_slice));
-            }
+            files.extend(changes(old, new));
             let answer = present.applied.get(id).and_then(|record| record.files.get(id));
             for (path, content) in old.iter().filter(|(path, _)| files.contains_key(path.as_str())) {
                 let hash = text_hash(content);
@@ -175,6 +173,19 @@ impl<'a> History<'a> {
         let changed = files.into_iter().map(|(path, content)| (path.to_owned(), content.is_none())).collect();
         Ok(Outcome { changed, backup })
     }
+}
+
+/// The files to write or remove in order to go from `old` to `new`. One that differs only in line ends stays.
+pub(super) fn changes<'a>(old: &'a Files, new: &'a Files) -> BTreeMap<&'a str, Option<&'a [u8]>> {
+    let mut changes = BTreeMap::new();
+    for path in old.keys().chain(new.keys()) {
+        let before = old.get(path).map(Vec::as_slice);
+        let after = new.get(path).map(Vec::as_slice);
+        if before.map(text_hash) != after.map(text_hash) {
+            changes.insert(path.as_str(), after);
+        }
+    }
+    changes
 }
 
 fn entry(number: usize) -> String {

@@ -44,12 +44,18 @@ impl Version {
         let records = applied::read(kit)?;
         let mut applied = BTreeSet::new();
         let mut unaffected = BTreeSet::new();
+        let mut files = BTreeMap::new();
         for lab in &catalog.labs {
-            let Some(record) = records.get(&lab.id) else { continue };
-            if record.matches(kit, lab)? {
+            if records.values().any(|record| record.files.contains_key(&lab.id)) {
+                files.insert(&lab.id, applied::hashes(&applied::read_lab(kit, lab)?));
+            }
+        }
+        for (lab, record) in &records {
+            let is_unchanged = |lab: &String| record.files.get(lab) == files.get(lab);
+            if is_unchanged(lab) {
                 applied.extend(record.tests.iter().cloned());
             }
-            if record.matches_up_to(kit, lab)? {
+            if record.files.keys().all(is_unchanged) {
                 unaffected.extend(record.tests.iter().cloned());
             }
         }

@@ -47,8 +47,8 @@ struct Learner<'a> {
     tasks: Vec<(&'a str, u32)>,
     skeletons: Files,
     model: Model,
-    /// The model and the output of `cargo lab` before each `--apply`.
-    undoable: Vec<(Model, String)>,
+    /// For each `--apply`: the model and the output of `cargo lab` before it, and the labs that it did not change.
+    undoable: Vec<(Model, String, Labs)>,
     watch: Option<Guide<'a>>,
 }
 
@@ -163,22 +163,34 @@ impl<'a> Learner<'a> {
 
     fn apply(&mut self, tasks: usize) {
         set_focus(&self.kit, &self.saved(), None).unwrap();
-        let before = (self.model.clone(), self.status());
+        let before = self.model.clone();
+        let status = self.status();
+        let mut unchanged = self.labs();
         let own = self.own_files();
         self.model = Model { written: tasks, applied: tasks, ..Model::default() };
         let history = History::open(&self.kit, &self.skeletons);
         let backup = history.apply(self.catalog, self.labs(), |test| self.task_of(test) >= tasks).unwrap();
         assert_eq!(contents(backup), own);
-        if before.0.applied != tasks || !own.is_empty() {
-            self.undoable.push(before);
+        unchanged.retain(|lab, files| self.labs()[lab] == *files);
+        if unchanged.len() < FILES.len() {
+            self.undoable.push((before, status, unchanged));
         }
     }
 
     fn undo(&mut self) {
-        let own = self.own_files();
+        let mut own = self.own_files();
         let result = History::open(&self.kit, &self.skeletons).undo();
         assert_eq!(result.is_err(), self.undoable.is_empty());
-        if let Some((model, status)) = self.undoable.pop() {
+        if let Some((model, status, unchanged)) = self.undoable.pop() {
+            // Later work in these labs stays. The learner then discards it, as the model has its tasks in order.
+            for (lab, files) in unchanged {
+                for (path, content) in files {
+                    let file = self.kit.root().join(&path);
+                    assert_eq!(fs::read(&file).unwrap(), self.labs()[&lab][&path]);
+                    fs::write(file, content).unwrap();
+                    own.remove(&path);
+                }
+            }
             self.model = model;
             assert_eq!(contents(result.unwrap().backup), own);
             assert_eq!(self.status(), status);
