@@ -16,6 +16,7 @@ use serde::Deserialize;
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::os::{self, disk};
+use crate::run::saved_grades;
 use crate::terminal::say;
 
 /// The file in a target folder that names the first kit to use it.
@@ -52,7 +53,7 @@ pub fn relaunch(command: &[&str]) -> Result<Option<u8>, Error> {
                 own.display()
             ));
             if is_owner {
-                carry_grades(&target, &own)?;
+                saved_grades::carry(&target, &own)?;
             }
         }
         // The arguments may be relative paths.
@@ -63,7 +64,7 @@ pub fn relaunch(command: &[&str]) -> Result<Option<u8>, Error> {
         return Ok(None);
     }
     // The programs that this one starts find the folder in the same way.
-    carry_grades(kit.target(), &target)?;
+    saved_grades::carry(kit.target(), &target)?;
     os::exec(Command::new(program).env("CARGO_TARGET_DIR", target).args(arguments)).map(Some)
 }
 
@@ -100,14 +101,6 @@ fn claim(target: &Path, root: &Path) -> bool {
 
 fn name_of(root: &Path) -> String {
     root.canonicalize().as_deref().unwrap_or(root).display().to_string()
-}
-
-/// Copies the saved grades from the kit's previous target folder into one that it has not used yet.
-fn carry_grades(from: &Path, to: &Path) -> Result<(), Error> {
-    match fs::read(from.join("lab/status.json")) {
-        Ok(grades) => disk::write_first(&to.join("lab/status.json"), grades),
-        Err(_) => Ok(()),
-    }
 }
 
 fn check_built_in(kit: &Kit) -> Result<(), Error> {

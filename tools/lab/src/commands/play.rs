@@ -131,10 +131,11 @@ pub fn play_with(
         (RunKind::Test, Some(id)) => test_arguments(kit, id, arguments, build)?,
         (RunKind::Trace, Some(file)) => vec![format!("--trace={file}")],
         (_, Some(file)) => vec![format!("--scenario={file}")],
-        (_, None) => vec![
-            format!("--servers={}", arguments.servers),
-            format!("--seed={}", arguments.seed.unwrap_or(1)),
-        ],
+        (_, None) => {
+            let mut run = vec![format!("--servers={}", arguments.servers)];
+            run.extend(arguments.seed.map(|seed| format!("--seed={seed}")));
+            run
+        }
     };
     let mut server =
         Command::new(on_demand::build(kit, "labplay", None, "the web server", "building the web server")?);

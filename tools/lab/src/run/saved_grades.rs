@@ -5,7 +5,8 @@
 //! new epoch, whose starting point is inside the kit. The target folder's grades count only if they are of that epoch.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::fs;
+use std::path::{Path, PathBuf};
 
 use labgrading::{Catalog, Class, Evidence, Stage, Test, Unwritten};
 use labtrace::report::{Leads, Report, Row, SectionKind};
@@ -373,17 +374,25 @@ pub(crate) const EPOCH_START: &str = ".raftlab/progress.json";
 
 /// Reads one of the command's state files. A file that is missing, corrupt or from an older kit is treated as empty.
 pub(crate) fn read_note<T: DeserializeOwned + Default>(kit: &Kit, name: &str) -> Result<T, Error> {
-    disk::read_state(&folder(kit).join(name))
+    disk::read_state(&folder(kit.target()).join(name))
 }
 
 /// Writes one of the command's state files.
 pub(crate) fn write_note<T: Serialize>(kit: &Kit, name: &str, note: &T) -> Result<(), Error> {
     let text = serde_json::to_string_pretty(note).expect("a note consists of plain data");
-    disk::write(&folder(kit).join(name), text)
+    disk::write(&folder(kit.target()).join(name), text)
 }
 
-fn folder(kit: &Kit) -> PathBuf {
-    kit.target().join("lab")
+/// Copies the grades from the kit's previous target folder into one that it has not used yet.
+pub(crate) fn carry(from: &Path, to: &Path) -> Result<(), Error> {
+    match fs::read(folder(from).join(GRADES)) {
+        Ok(grades) => disk::write_first(&folder(to).join(GRADES), grades),
+        Err(_) => Ok(()),
+    }
+}
+
+fn folder(target: &Path) -> PathBuf {
+    target.join("lab")
 }
 
 #[cfg(test)]

@@ -145,7 +145,7 @@ impl<'a> Work<'a, '_> {
         failure(self.last, test).is_some() && self.fresh_grade(test).is_some()
     }
 
-    fn fresh_grade(&self, test: &Test) -> Option<&SavedGrade> {
+    pub(super) fn fresh_grade(&self, test: &Test) -> Option<&SavedGrade> {
         self.last.tests.get(&test.id).filter(|grade| self.is_fresh(test.lab(), grade))
     }
 }

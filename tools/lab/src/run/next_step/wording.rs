@@ -101,8 +101,7 @@ impl Work<'_, '_> {
         if !self.last.is_task_started(self.catalog, test) {
             return &[];
         }
-        let last = self.last.tests.get(&test.id).filter(|last| self.is_fresh(test.lab(), last));
-        last.map_or(&[], |last| &last.notes)
+        self.fresh_grade(test).map_or(&[], |last| &last.notes)
     }
 
     /// The `todo!` that blocks a test: the one it reached, or else the first of its stage, preferably in the stage's
