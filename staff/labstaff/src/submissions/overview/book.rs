@@ -2,52 +2,62 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use lab::internal::owning_task;
 use labgrading::{Catalog, Hints, Test};
+use labrelease::student_kit::for_students;
 
 use crate::folder::{entries, file_name};
 
 pub(crate) struct Book<'a> {
     pub(super) catalog: &'a Catalog,
     hints: Option<Hints>,
-    /// The text of each page, by file name. Empty if the kit has no book, as on Gradescope.
+    /// The students' text of each page, by file name. Empty if the kit has no book, as on Gradescope.
     pages: BTreeMap<String, String>,
-    folder: Option<PathBuf>,
 }
 
+#[derive(PartialEq)]
 pub(super) struct Section {
     pub(super) title: String,
     /// The page's file name.
     pub(super) page: String,
+    /// Its Markdown, without the heading. Empty if the book lacks it.
+    pub(super) text: String,
 }
 
 impl<'a> Book<'a> {
     /// The book of the kit in `root`.
     pub(crate) fn open(catalog: &'a Catalog, root: Option<&Path>) -> Book<'a> {
-        let folder = root.map(|root| root.join("handouts/src"));
-        let files = folder.as_ref().and_then(|folder| entries(folder).ok()).unwrap_or_default();
-        let pages = files.iter().filter_map(|file| Some((file_name(file), fs::read_to_string(file).ok()?)));
-        Book { catalog, hints: Hints::load().ok(), pages: pages.collect(), folder }
+        let files = root.and_then(|root| entries(&root.join("handouts/src")).ok()).unwrap_or_default();
+        let read = |file: &Path| String::from_utf8(for_students(&fs::read(file).ok()?).ok()?).ok();
+        let pages = files.iter().filter_map(|file| Some((file_name(file), read(file)?)));
+        Book { catalog, hints: Hints::load().ok(), pages: pages.collect() }
     }
 
-    /// The file of a page, if the kit has it.
-    pub(super) fn file(&self, page: &str) -> Option<PathBuf> {
-        self.pages.get(page)?;
-        std::path::absolute(self.folder.as_ref()?.join(page)).ok()
+    /// The heading and the text of each section of a page, beginning with its introduction.
+    fn sections(&self, page: &str) -> Vec<(&str, &str)> {
+        let text = self.pages.get(page).map_or("", String::as_str);
+        text.split("\n## ").map(|section| section.split_once('\n').unwrap_or((section, ""))).collect()
     }
 
     /// The task of a checkpoint, or the chapter of any other test.
     pub(super) fn of_test(&self, test: &Test) -> Option<Section> {
         let stage = self.catalog.stage(test.stage())?;
         let (id, page) = (stage.id.to_uppercase(), file_name(Path::new(&stage.chapter)));
+        let sections = self.sections(&page);
         let Some(task) = owning_task(test) else {
-            return Some(Section { title: format!("{id}: {}", stage.title), page });
+            return Some(Section {
+                title: format!("{id}: {}", stage.title),
+                page,
+                text: sections[0].1.into(),
+            });
         };
-        let (text, heading) = (self.pages.get(&page).map_or("", String::as_str), format!("## Task {task}:"));
-        let name = text.lines().find_map(|line| line.strip_prefix(&heading)).map(|name| format!(":{name}"));
-        Some(Section { title: format!("{id}, task {task}{}", name.unwrap_or_default()), page })
+        let start = format!("Task {task}");
+        let mut tasks =
+            sections.into_iter().filter_map(|(heading, text)| Some((heading.strip_prefix(&start)?, text)));
+        let (name, text) = tasks.find(|(name, _)| name.starts_with(':')).unwrap_or_default();
+        Some(Section { title: format!("{id}, task {task}{}", name.trim_end()), page, text: text.into() })
     }
 
     /// The task that teaches a rule, or else the section that states it, or else that of a test that found it violated.
@@ -72,9 +82,10 @@ impl<'a> Book<'a> {
         let states = |line: &str| {
             line.split_once("<!-- rules:").is_some_and(|(_, ids)| ids.split(' ').any(|it| it == id))
         };
-        self.pages.iter().find_map(|(page, text)| {
-            let section = text.split("\n## ").skip(1).find(|section| section.lines().any(states))?;
-            Some(Section { title: section.lines().next()?.into(), page: page.clone() })
+        self.pages.keys().find_map(|page| {
+            let (title, text) =
+                self.sections(page).into_iter().skip(1).find(|(_, text)| text.lines().any(states))?;
+            Some(Section { title: title.trim_end().into(), page: page.clone(), text: text.into() })
         })
     }
 }

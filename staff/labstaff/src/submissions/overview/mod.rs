@@ -1,6 +1,7 @@
 //! The staff's overview of a class: which tests fail, which rules are violated, and how far students have got.
 
 mod book;
+mod excerpt;
 mod page;
 #[cfg(test)]
 mod tests;

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use super::book::Section;
+use super::excerpt::Excerpts;
 use super::{Example, Overview, PASSES, PROJECTOR_PAGE, Tally, Violations, count_statuses, tallies};
 use crate::submissions::feedback::{FEEDBACK, escape, html_page, short_name};
 use crate::submissions::report::{Report, stage_of};
@@ -35,30 +35,37 @@ impl Overview<'_> {
             count_statuses(reports)
         );
         body.extend(warnings.iter().map(|warning| format!("<pre>{}</pre>\n", escape(warning))));
+        let excerpts = &mut Excerpts::default();
         body.extend([
             distribution(reports),
             adjustments(reports),
-            self.progress(View::Staff),
-            self.violated_rules(View::Staff),
+            self.progress(View::Staff, excerpts),
+            self.violated_rules(View::Staff, excerpts),
             self.tests(reports),
+            excerpts.html(),
         ]);
         html_page(TITLE, include_str!("style.css"), &body)
     }
 
     pub(in crate::submissions) fn projector_html(&self, reports: &[Report]) -> String {
-        let parts =
-            [self.progress(View::Projector), self.violated_rules(View::Projector), distribution(reports)];
+        let excerpts = &mut Excerpts::default();
+        let parts = [
+            self.progress(View::Projector, excerpts),
+            self.violated_rules(View::Projector, excerpts),
+            distribution(reports),
+            excerpts.html(),
+        ];
         html_page("Class overview", include_str!("style.css"), &parts.concat())
     }
 
-    fn progress(&self, view: View) -> String {
+    fn progress(&self, view: View, excerpts: &mut Excerpts) -> String {
         let totals = self.first_failures.values().map(|(_, tally)| tally.total());
         let most = totals.chain(self.others.values().map(Vec::len)).max().unwrap_or(0);
         let mut rows = Vec::new();
         for (id, tally) in self.first_failures.values() {
             let checkpoint = self.book.catalog.test(id).filter(|test| test.task.is_some());
             let title = match checkpoint.and_then(|test| self.book.of_test(test)) {
-                Some(section) => self.link(&section),
+                Some(section) => excerpts.link(with_code(&section.title), section),
                 None => format!("{}, end-to-end tests", escape(&stage_of(id).to_uppercase())),
             };
             let counts = counts([tally.total(), tally.failed, tally.unfinished]);
@@ -85,27 +92,18 @@ impl Overview<'_> {
         )
     }
 
-    /// The title of a section, as a link to its page in the grader's copy of the kit.
-    fn link(&self, section: &Section) -> String {
-        let title = with_code(&section.title);
-        let Some(file) = self.book.file(&section.page) else { return title };
-        let path = file.to_string_lossy();
-        let parts: Vec<String> =
-            path.split(std::path::is_separator).filter(|part| !part.is_empty()).map(url_encoded).collect();
-        format!("<a href=\"file:///{}\">{title}</a>", parts.join("/").replace("%3A", ":"))
-    }
-
-    fn violated_rules(&self, view: View) -> String {
+    fn violated_rules(&self, view: View, excerpts: &mut Excerpts) -> String {
         let firsts = |rule: &Violations| rule.examples.iter().filter(|example| example.is_first).count();
         let mut rules: Vec<_> = self.rules.iter().collect();
         rules.sort_by_key(|(_, rule)| Reverse((rule.points_lost, rule.examples.len(), firsts(rule))));
-        let row = |&(text, rule): &(&String, &Violations)| {
+        let mut row = |&(text, rule): &(&String, &Violations)| {
             let counts = counts([rule.points_lost as usize, rule.examples.len(), firsts(rule)]);
             let mut row = format!("<td>{}{counts}<td>", with_code(text));
             if let Some(section) =
                 self.book.of_rule(rule.rule_id.as_deref(), |test| rule.tests.contains(&test.id))
             {
-                row += &format!("{}<small>{}</small>", self.link(&section), escape(&section.page));
+                let page = escape(&section.page);
+                row += &format!("{}<small>{page}</small>", excerpts.link(with_code(&section.title), section));
             }
             if view == View::Staff {
                 row += &format!("<td>{}", examples(rule));
@@ -124,7 +122,7 @@ impl Overview<'_> {
         html += &if most.is_empty() {
             "<p>No rule was violated.</p>\n".into()
         } else {
-            table(titles, most.iter().map(row))
+            table(titles, most.iter().map(&mut row))
         };
         if !others.is_empty() {
             html += &format!(

@@ -34,8 +34,9 @@ fn the_page_separates_bugs_from_unfinished_work_and_links_to_examples() {
     let page = overview.html(&reports, &[]);
     let cells = page.replace("<td class=\"count\">", "|").replace("<td>", "|");
     for expected in [
-        "&lt;i&gt;ONE_VOTE|1|1|1|<a href=\"file:///",
-        "/handouts/src/2a-election.md\">2A, task 1: ",
+        "&lt;i&gt;ONE_VOTE|1|1|1|<a href=\"#book-0\">2A, task 1: ",
+        "id=\"book-0\">\n<h2>2A, task 1: ",
+        "<strong>logical clock</strong>",
         "&lt;i&gt;NO_PANIC|1|1|0|",
         "Rules for every lab</a><small>0-setup.md",
         "passes every test that counts|2|",
@@ -45,6 +46,7 @@ fn the_page_separates_bugs_from_unfinished_work_and_links_to_examples() {
     ] {
         assert!(cells.contains(expected), "{expected}: {cells}");
     }
+    assert!(!page.contains("file:") && !page.contains(".md\""), "{page}");
     assert!(is_confidential(page.as_bytes()));
 }
 
