@@ -416,14 +416,21 @@ fn as_kit_error(error: Error) -> Error {
 
 /// Builds `labconfine` and checks that it works on this machine.
 fn labconfine(kit: &Kit) -> Result<PathBuf, String> {
-    let built = kit.cargo().args(["build", "--quiet", "--package", "labconfine"]).output();
+    let built = kit
+        .cargo()
+        .args(["build", "--quiet", "--package", "labconfine", "--message-format=json-render-diagnostics"])
+        .output();
     let built = built.map_err(|error| format!("cannot run cargo: {error}"))?;
     if !built.status.success() {
         return Err(String::from_utf8_lossy(&built.stderr).trim().to_owned());
     }
+    // Its folder depends on the user's `build.target`.
+    let messages = serde_json::Deserializer::from_slice(&built.stdout).into_iter::<serde_json::Value>();
+    let executable =
+        messages.map_while(Result::ok).find_map(|message| message["executable"].as_str().map(PathBuf::from));
     // Build output is discarded if a submission modifies it, but this program is still needed afterwards.
     let program = kit.target().with_file_name("labconfine");
-    fs::copy(kit.target().join("debug/labconfine"), &program).map_err(|error| error.to_string())?;
+    fs::copy(executable.ok_or("cargo has built no program")?, &program).map_err(|error| error.to_string())?;
     Sandbox::new(kit.root(), kit.target(), false, Some(program.clone())).map(|_| program)
 }
 

@@ -280,6 +280,9 @@ impl Kit {
         cargo.env("CARGO_BUILD_BUILD_DIR", &self.target).env("CARGO_TERM_COLOR", "never");
         // The simulator ends a thread by unwinding it.
         cargo.env("CARGO_PROFILE_DEV_PANIC", "unwind");
+        if self.has_submissions {
+            crate::os::toolchain::use_plain_tools(&mut cargo, &self.root);
+        }
         cargo.args(self.cargo_config.iter().flat_map(|setting| ["--config", setting]));
         cargo
     }

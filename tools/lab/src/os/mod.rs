@@ -7,6 +7,7 @@ mod exec;
 pub mod output;
 pub(crate) mod process_group;
 pub mod sandbox;
+pub(crate) mod toolchain;
 pub(crate) mod transaction;
 pub(crate) mod zip;
 
