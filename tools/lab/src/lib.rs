@@ -46,6 +46,7 @@ pub use self::error::Error;
 #[doc(hidden)]
 pub mod internal {
     pub use crate::build::launch::relaunch;
+    pub use crate::build::recovery::wait_for_lock;
     pub use crate::kit::tasks::{due_task, owning_task, task_order};
     pub use crate::terminal::question::{ask_to_continue, can_ask};
 

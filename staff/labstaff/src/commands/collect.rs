@@ -1,26 +1,29 @@
 //! `cargo lab collect`: combines the results of all shards, and corrects their points.
 
-use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
 use lab::Error;
 use lab::kit::Kit;
 use labgrading::Catalog;
+use laboutput::internal::quoted;
 
 use super::sweep;
-use crate::stderr::{folded, say};
+use crate::stderr::{folded, near, say};
 use crate::submissions::corrections::adjustments::Adjustments;
 use crate::submissions::corrections::weights::{WeightArgument, describe_effect};
+use crate::submissions::decisions::policy_note;
+use crate::submissions::late_days::LateDays;
+use crate::submissions::lock::Lock;
 use crate::submissions::overview::Book;
 use crate::submissions::plan::Plan;
 use crate::submissions::report::Report;
-use crate::submissions::scoring::Scoring;
-use crate::submissions::{late_days, ownership, results};
+use crate::submissions::scoring::grade_all;
+use crate::submissions::{ownership, records, results};
 
 /// The text of `cargo lab collect --help`.
 pub(crate) const HELP: &str = "\
-Combine the results of a class that was graded in shards, or correct its points.
+Correct the grades of a class, or combine its shards.
 
 `cargo lab grade DIR --shard 3/16 --out OUT` grades the third of sixteen shards. Once all shards are done, this command \
 writes grades.json into OUT and prints the table, just as a single run would. If results are missing, it lists them \
@@ -28,7 +31,7 @@ with their shards, and writes nothing. A result for other files, options or kits
 missing. Rerun those shards: submissions that already have results are skipped.
 
 Three options change points without regrading, in this order: --weight, --metadata and --adjustments. No verdict \
-changes. Each is stored with the results, and later runs of `collect` and `grade` keep it. For example, this waives a \
+changes. Each is stored in class-decisions.json, with the late policy, and no shard replaces it. For example, this waives a \
 test, which lowers everyone's maximum, and so can lower the grade of those who passed it:
   cargo lab collect OUT --weight 2b::backup=0
 
@@ -55,6 +58,10 @@ pub(crate) struct CollectArguments {
     /// reasons. It replaces the stored table, so a file with only the titles removes all adjustments.
     #[arg(long, value_name = "FILE")]
     adjustments: Option<PathBuf>,
+    /// Adopt the catalogue's penalties for late days and attempts. Otherwise, an assignment keeps those that it was first
+    /// graded with.
+    #[arg(long)]
+    update_policy: bool,
     /// Print one JSON object, the content of grades.json, instead of the table.
     #[arg(long)]
     json: bool,
@@ -64,79 +71,97 @@ pub(crate) struct CollectArguments {
 pub(crate) fn run(catalog: &Catalog, arguments: &CollectArguments) -> Result<bool, Error> {
     let out = &arguments.out;
     lab::os::output::check_folder(out)?;
-    let Some(mut plan) = Plan::read(out)? else {
-        if let Some(has_passed) = sweep::collect(out)? {
-            return Ok(has_passed);
-        }
-        return Err(Error::Usage(format!(
-            "there are no results of `cargo lab grade` or `cargo lab sweep` in '{}'",
-            out.display()
-        )));
-    };
-    let reports = combine(catalog, &mut plan, arguments)?;
-    warn_of_different_seeds(out, &plan);
+    if Plan::read(out)?.is_none() {
+        return sweep::collect(out)?.ok_or_else(|| no_results(arguments));
+    }
+    let (plan, reports) = combine(catalog, arguments)?;
     results::print(catalog, out, &reports, &plan, arguments.json).map(|()| true)
 }
 
-/// Recomputes all grades, and writes the summary. New tables and weights are checked first, and stored for later runs.
-pub(super) fn combine(
-    catalog: &Catalog,
-    plan: &mut Plan,
-    arguments: &CollectArguments,
-) -> Result<Vec<Report>, Error> {
-    let CollectArguments { out, metadata, weights, adjustments, .. } = arguments;
-    let (mut reports, stored) = (results::read_all(out, plan)?, plan.clone());
-    ownership::check_inputs(out, plan, metadata.iter().chain(adjustments).map(PathBuf::as_path))?;
-    plan.weights.set(weights, catalog, &reports)?;
-    if let Some(table) = metadata {
-        plan.late = late_days::late_days(Some(table), Some(&plan.late), &plan.authors())?;
-    }
-    if let Some(table) = adjustments {
-        plan.adjustments = Adjustments::read(table, &plan.authors(), &reports)?;
-        let authors = plan.authors();
-        plan.adjusted_work.update(&stored.adjustments, &plan.adjustments, &authors, &reports);
-        for line in plan.adjustments.changes(&stored.adjustments, &authors) {
-            say(&folded(&line));
-        }
-    }
-    // A shard may have run with an earlier table of late days. An older folder may have penalties, but no table.
-    let policy = (metadata.is_some() || plan.assignment.is_some()).then_some(catalog.policy);
-    let scoring = Scoring::of(plan, policy)?;
-    let mut before = Vec::new();
-    if !weights.is_empty() {
-        // The new tables apply to both sides of the comparison, so that it shows only the effect of the weights.
-        let old_weights = Scoring::of(&Plan { weights: stored.weights.clone(), ..plan.clone() }, policy)?;
-        before.clone_from(&reports);
-        for (name, report) in plan.submissions.iter().zip(&mut before) {
-            old_weights.apply(name, report)?;
-        }
-    }
-    let out = &ownership::open(out)?;
-    if *plan != stored {
-        results::prepare(out, false)?;
-        plan.write(out)?;
-    }
-    let kit = Kit::find().ok();
-    results::conclude(out, plan, &scoring, &Book::open(catalog, kit.as_ref().map(Kit::root)), &mut reports)?;
-    if !weights.is_empty() {
-        say(&describe_effect(&before, &reports));
-    }
-    Ok(reports)
+fn no_results(arguments: &CollectArguments) -> Error {
+    let out = arguments.out.display();
+    Error::Usage(format!("there are no results of `cargo lab grade` or `cargo lab sweep` in '{out}'"))
 }
 
-/// Warns if the shards used different secrets or derivations.
-fn warn_of_different_seeds(out: &Path, plan: &Plan) {
-    let mut seen = BTreeMap::new();
-    for name in &plan.submissions {
-        for (test, seed) in results::first_hidden_seeds(out, name) {
-            let (other, other_seed) = *seen.entry(test).or_insert((name, seed));
-            // A test whose process died may not list all of its seeds.
-            if seed.abs_diff(other_seed) >= plan.hidden_seeds.max(1) {
-                return say(&format!(
-                    "warning: {other} and {name} ran on different hidden seeds.\n\
-                     For equal seeds, rerun all shards in this folder, with one --secret."
-                ));
-            }
+/// Records the new decisions, and writes the summary. Nothing is written unless every grade can be computed.
+pub(super) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result<(Plan, Vec<Report>), Error> {
+    let CollectArguments { out, metadata, weights, adjustments, .. } = arguments;
+    let lock = Lock::for_writing(out)?;
+    if !lock.is_held() {
+        say("warning: this folder cannot be locked, so run no other command on it now");
+    }
+    let mut stored = Plan::read(out)?.ok_or_else(|| no_results(arguments))?;
+    if let Some(note) = records::apply(out, &mut stored)?
+        && metadata.is_none()
+    {
+        say(&note);
+    }
+    records::convert_released(out, &mut stored);
+    let unscored = results::read_all(out, &stored, |_, file| file.unscored())?;
+    ownership::check_inputs(out, &stored, metadata.iter().chain(adjustments).map(PathBuf::as_path))?;
+    let mut plan = decide(catalog, &stored, arguments, &unscored)?;
+    let reports = grade_all(&plan, &unscored)?;
+    let authors = plan.authors();
+    let mut changes = plan.decisions.late.removed_from(&stored.decisions.late, &authors);
+    if adjustments.is_some() {
+        let old = &stored.decisions;
+        // A waiver in the same command may pay an appeal twice too. If the stored decisions give no grades, this
+        // command repairs them.
+        let before = grade_all(&stored, &unscored);
+        let before = before.as_deref().unwrap_or(&reports);
+        let new = &mut plan.decisions;
+        new.adjusted_work = old.adjusted_work.for_table(&old.adjustments, &new.adjustments, &authors, before);
+        changes.extend(new.adjustments.changes(&old.adjustments, &authors).iter().map(|line| folded(line)));
+    }
+    changes.extend(policy_note(plan.decisions.policy, catalog.policy, &quoted(near(out))));
+    for line in changes {
+        say(&line);
+    }
+    let kit = Kit::find().ok();
+    let book = Book::open(catalog, kit.as_ref().map(Kit::root));
+    results::conclude(&ownership::open(out)?, &mut plan, &book, &reports)?;
+    if !weights.is_empty() {
+        // The new tables apply to both sides of the comparison, so that it shows only the effect of the weights.
+        let mut unweighted = plan.clone();
+        unweighted.decisions.weights = stored.decisions.weights;
+        if let Ok(before) = grade_all(&unweighted, &unscored) {
+            say(&describe_effect(&before, &reports));
         }
     }
+    Ok((plan, reports))
+}
+
+/// The `stored` plan, with the decisions that the options make.
+fn decide(
+    catalog: &Catalog,
+    stored: &Plan,
+    arguments: &CollectArguments,
+    unscored: &[Report],
+) -> Result<Plan, Error> {
+    let authors = stored.authors();
+    let mut decisions = stored.decisions.clone();
+    decisions.weights.set(&arguments.weights, catalog, unscored)?;
+    if let Some(table) = &arguments.metadata {
+        decisions.late = LateDays::given(table, &authors)?;
+    }
+    if let Some(table) = &arguments.adjustments {
+        decisions.adjustments = Adjustments::read(table, &authors, unscored)?;
+    }
+    // The oldest folders may have penalties, but no table from which to compute them.
+    let knows_late_days = arguments.metadata.is_some() || stored.assignment.is_some();
+    if arguments.update_policy {
+        if !knows_late_days
+            && decisions.late.is_empty()
+            && unscored.iter().any(|report| report.percent_off > 0)
+        {
+            return Err(Error::Usage(folded(
+                "an older release did not record this folder's late days, so --update-policy needs --metadata too; \
+                 nothing was changed",
+            )));
+        }
+        decisions.policy = Some(catalog.policy);
+    } else if knows_late_days {
+        decisions.policy.get_or_insert(catalog.policy);
+    }
+    Ok(Plan { decisions, ..stored.clone() })
 }

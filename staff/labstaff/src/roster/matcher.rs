@@ -195,6 +195,12 @@ impl Roster {
             self.fits(&author)
         };
         let fits: Vec<BTreeMap<usize, Option<Evidence>>> = authors.iter().map(fits).collect();
+        let mut claims: BTreeMap<usize, Vec<(&Author, Option<Evidence>)>> = BTreeMap::new();
+        for (author, own) in authors.iter().zip(&fits) {
+            for (&row, &evidence) in own {
+                claims.entry(row).or_default().push((author, evidence));
+            }
+        }
         let row_of = |(author, own): (&Author, &BTreeMap<usize, Option<Evidence>>)| {
             let (&first, _) = own.first_key_value().ok_or(Mismatch::Missing)?;
             let best = own.values().flatten().max().copied().ok_or(Mismatch::Namesake(first))?;
@@ -203,8 +209,7 @@ impl Roster {
             if best == Evidence::Unconfirmed {
                 return Err(Mismatch::Unconfirmed(row));
             }
-            let mut rivals =
-                authors.iter().zip(&fits).filter(|(_, fits)| fits.get(&row) >= Some(&Some(best)));
+            let mut rivals = claims[&row].iter().filter(|(_, evidence)| *evidence >= Some(best));
             let is_same = |other: &Author| match best {
                 Evidence::Number => other.submission == author.submission,
                 _ => other.is_same(author),

@@ -14,6 +14,7 @@ use laboutput::Folder;
 use super::ownership::{diagrams, result_files};
 use super::plan::{Former, Plan};
 use super::report::Report;
+use super::summarized::Summarized;
 use crate::roster::authors::{Author, authors};
 use crate::roster::identity::{Submitter, Submitters};
 use crate::roster::systems::canvas;
@@ -47,17 +48,36 @@ pub(crate) fn former(earlier: &Plan, plan: &Plan, grade_of: impl Fn(&str) -> Opt
 }
 
 /// The grades in `summarized` whose submissions are still in `plan`, but whose results are no longer readable.
-pub(crate) fn lost(
-    plan: &Plan,
-    summarized: &BTreeMap<String, String>,
-    is_readable: impl Fn(&str) -> bool,
-) -> Vec<Former> {
+pub(crate) fn lost(plan: &Plan, summarized: &Summarized, is_readable: impl Fn(&str) -> bool) -> Vec<Former> {
     let lost = plan.submissions.iter().filter(|name| !is_readable(name));
     let former = |name: &String| {
         let submitter = plan.submitters.get(name).and_then(|all| all.first().cloned());
-        Some(Former { submission: name.clone(), submitter, grade: summarized.get(name)?.clone() })
+        Some(Former { submission: name.clone(), submitter, grade: summarized.get(name)?.grade() })
     };
     lost.filter_map(former).collect()
+}
+
+/// Lists the changes since the last summary. After a shard's files have been copied into the folder, only that summary
+/// has the earlier grades.
+pub(super) fn compare(summarized: &Summarized, plan: &mut Plan, reports: &[Report]) {
+    for (name, report) in plan.submissions.iter().zip(reports) {
+        if let Some(old) = summarized.get(&report.name).filter(|old| old.grade() != report.grade()) {
+            say(&line(&plan.submitters, name, &old.grade(), &report.grade()));
+        }
+    }
+    if summarized.is_empty() {
+        return;
+    }
+    // A copied plan may have former grades that were compared long ago, or that lack the corrections.
+    plan.former.retain(|former| summarized.contains_key(&former.submission));
+    for former in &mut plan.former {
+        former.grade = summarized[&former.submission].grade();
+    }
+    let mut known: BTreeSet<String> = reports.iter().map(|report| report.name.clone()).collect();
+    known.extend(plan.former.iter().map(|former| former.submission.clone()));
+    for (name, old) in summarized.iter().filter(|(name, _)| !known.contains(*name)) {
+        plan.former.push(Former { submission: name.clone(), submitter: None, grade: old.grade() });
+    }
 }
 
 /// The line for a submission whose stored grade has changed.

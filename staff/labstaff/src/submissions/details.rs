@@ -90,19 +90,19 @@ impl Details {
     }
 }
 
-/// The content of a result file. `hidden` has the IDs of the hidden tests, and `before` is the previous report.
+/// The content of a result file. `hidden` has the IDs of the hidden tests.
 pub(super) fn to_json(
     report: &Report,
     outcome: &SubmissionOutcome,
     pages: Vec<String>,
     hidden: &BTreeSet<String>,
-    before: Option<&Report>,
+    regressions: Vec<String>,
 ) -> Value {
     let mut object = json!(report);
     object["schema"] = SCHEMA.into();
     object["kit_version"] = env!("CARGO_PKG_VERSION").into();
     object["pages"] = pages.into();
-    object["regressions"] = before.map(|before| regressions(before, report)).unwrap_or_default().into();
+    object["regressions"] = regressions.into();
     match outcome {
         SubmissionOutcome::Graded { grades, not_built, .. } => {
             let mut tests = show::tests_json(grades);
@@ -145,7 +145,7 @@ pub(super) fn copy_scores(report: &Report, tests: &mut Value) {
     }
 }
 
-fn regressions(before: &Report, now: &Report) -> Vec<String> {
+pub(super) fn regressions(before: &Report, now: &Report) -> Vec<String> {
     let earlier = |id: &str| before.test(id).and_then(|test| test.points);
     let is_lost = |test: &&Score| earlier(&test.id) > test.points && test.points.is_some();
     now.tests.iter().filter(is_lost).map(|test| test.id.clone()).collect()

@@ -13,6 +13,7 @@ use lablauncher::code::SOLUTION;
 use super::files::is_junk;
 use super::ownership::SUMMARY;
 use super::plan::PLAN;
+use super::records::DECISIONS;
 use super::unpack;
 use crate::folder::{entries, file_name, stem};
 use crate::roster::systems::{self, is_metadata, moodle};
@@ -140,7 +141,7 @@ pub(crate) fn checked(name: String, place: &Path) -> Result<String, Error> {
             "the results of '{name}' cannot be named after it; give its folder a shorter, plain name"
         )));
     }
-    if [SUMMARY, PLAN].iter().any(|taken| name.eq_ignore_ascii_case(taken)) {
+    if [SUMMARY, PLAN, DECISIONS].iter().any(|taken| name.eq_ignore_ascii_case(taken)) {
         return Err(Error::Usage(format!(
             "a submission cannot be called '{name}', because that name is reserved for the class results; rename its folder"
         )));

@@ -62,8 +62,44 @@ impl LateDays {
                 file.display()
             )))
         })?;
+        rows::check_comments(&rows, heading_of(&rows), &contents(&rows, &[])).map_err(|why| {
+            Error::Usage(folded(&format!("{}: {why}.\nNothing was changed.", file.display())))
+        })?;
         let guess = table.guess().map(|guess| format!("{}: {guess}", file.display()));
         Ok((LateDays(rows), guess))
+    }
+
+    /// Reads the file that `--metadata` names, and warns about mismatches between it and the submissions.
+    pub(crate) fn given(file: &Path, authors: &[Author]) -> Result<LateDays, Error> {
+        let (late, guess) = if file.extension().is_some_and(|extension| extension == "json") {
+            let submissions: BTreeSet<&String> = authors.iter().map(|author| &author.submission).collect();
+            let submissions: Vec<String> = submissions.into_iter().cloned().collect();
+            (LateDays(super::gradescope::table(file, &submissions)?), None)
+        } else {
+            LateDays::read(file)?
+        };
+        if let Some(guess) = guess {
+            say(&guess);
+        }
+        let Matches { unused, by_id, only_names, .. } = late.of(authors)?;
+        let mut lines: Vec<String> = by_id.iter().map(|line| format!("note: {line}")).collect();
+        lines.extend(unused.iter().map(|unused| format!("unused: {unused}")));
+        if unused.iter().any(|unused| unused.ends_with(NO_MATCH)) {
+            lines.push(ADVICE.into());
+        }
+        lines.extend(rows::only_names(TABLE, only_names));
+        for line in lines {
+            say(&folded(&line));
+        }
+        Ok(late)
+    }
+
+    /// A line on each row with numbers in the `earlier` table that this one drops or changes.
+    pub(crate) fn removed_from(&self, earlier: &LateDays, authors: &[Author]) -> Vec<String> {
+        let old = contents(&earlier.0, authors);
+        let lines =
+            rows::removed("the earlier table of late days", &earlier.0, &old, &contents(&self.0, authors));
+        lines.iter().map(|line| folded(line)).collect()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -140,56 +176,20 @@ pub(super) fn rows_of(people: &Roster, authors: &[Author]) -> Vec<(Result<usize,
     authors.iter().zip(people.find(authors)).map(accept).collect()
 }
 
-/// Returns the late-days table (the given one, or else the previous run's).
-/// Warns about mismatches between the table and the submissions.
-pub(crate) fn late_days(
-    named: Option<&Path>,
-    earlier: Option<&LateDays>,
-    authors: &[Author],
-) -> Result<LateDays, Error> {
-    let earlier = earlier.cloned().unwrap_or_default();
-    let Some(file) = named else {
-        if !earlier.is_empty() {
-            say("using the late days and attempts from the earlier run; pass --metadata to change them");
-        }
-        return Ok(earlier);
-    };
-    let (late, note) = match file.extension().is_some_and(|extension| extension == "json") {
-        true => {
-            let submissions: BTreeSet<String> =
-                authors.iter().map(|author| author.submission.clone()).collect();
-            (LateDays(super::gradescope::table(file, &Vec::from_iter(submissions))?), None)
-        }
-        false => LateDays::read(file)?,
-    };
-    note.iter().for_each(|note| say(note));
-    let Matches { unused, by_id, only_names, .. } = late.of(authors)?;
-    by_id.iter().for_each(|line| say(&folded(&format!("note: {line}"))));
-    unused.iter().for_each(|unused| say(&folded(&format!("unused: {unused}"))));
-    if unused.iter().any(|unused| unused.ends_with(NO_MATCH)) {
-        say(&folded(ADVICE));
-    }
-    let mut lines = removed(&earlier.0, &late.0);
-    lines.extend(rows::only_names(TABLE, only_names));
-    for line in lines {
-        say(&folded(&line));
-    }
-    Ok(late)
+/// The submission of each row that certainly has one.
+pub(super) fn submissions_of(people: &Roster, authors: &[Author]) -> BTreeMap<usize, String> {
+    let rows = authors.iter().zip(rows_of(people, authors));
+    rows.filter_map(|(author, (row, _))| Some((row.ok()?, author.submission.clone()))).collect()
 }
 
-/// A line on each row with numbers that the `new` table drops or changes.
-fn removed(old: &[Vec<String>], new: &[Vec<String>]) -> Vec<String> {
-    rows::removed("the earlier table of late days", old, &contents(old), &contents(new))
-}
-
-fn contents(rows: &[Vec<String>]) -> rows::Contents {
-    let (people, numbers, _) = people_in(rows).unwrap_or_default();
+fn contents(rows: &[Vec<String>], authors: &[Author]) -> rows::Contents {
+    let Ok((people, numbers, _)) = people_in(rows) else { return rows::Contents::new() };
+    let submissions = submissions_of(&people, authors);
     let mut contents = rows::Contents::new();
     for row in people.rows() {
         if let Some(HandedIn { days_late, attempts }) = numbers[&row] {
-            let mut content = rows::student(&people, row, &rows[row]);
-            content.extend([days_late.to_string(), attempts.to_string()]);
-            contents.insert(row, content);
+            let values = [days_late.to_string(), attempts.to_string()];
+            contents.insert(row, rows::Content::of(&people, row, &rows[row], submissions.get(&row), &values));
         }
     }
     contents
@@ -198,12 +198,17 @@ fn contents(rows: &[Vec<String>]) -> rows::Contents {
 /// The people in a table, the numbers in each row unless they are blank, and a line on each column or row that is not read.
 type Parsed = (Roster, BTreeMap<usize, Option<HandedIn>>, Vec<String>);
 
+fn place(titles: &[String], column: &str) -> Option<usize> {
+    titles.iter().position(|title| plain(title).replace([' ', '-'], "_") == column)
+}
+
+/// The index of the row with the titles.
+fn heading_of(rows: &[Vec<String>]) -> usize {
+    heading(rows, |row| COLUMNS.iter().any(|column| place(row, column).is_some())).unwrap_or(0)
+}
+
 fn people_in(rows: &[Vec<String>]) -> Result<Parsed, String> {
-    let place = |row: &[String], column: &str| {
-        row.iter().position(|title| plain(title).replace([' ', '-'], "_") == column)
-    };
-    let is_heading = |row: &[String]| COLUMNS.iter().any(|column| place(row, column).is_some());
-    let heading = heading(rows, is_heading).unwrap_or(0);
+    let heading = heading_of(rows);
     let titles = rows.get(heading).ok_or("it is empty")?;
     let [days_late, attempts] = COLUMNS.map(|column| place(titles, column));
     if days_late.is_none() {
@@ -231,9 +236,8 @@ fn people_in(rows: &[Vec<String>]) -> Result<Parsed, String> {
             return Err(format!("line {} does not identify a student", row + 1));
         }
     }
-    let unused = others.into_iter().filter(|&at| !people.uses_column(at) && !titles[at].trim().is_empty());
-    let mut unused: Vec<String> =
-        unused.map(|at| format!("the column '{}' in {TABLE}", titles[at])).collect();
+    let read: Vec<usize> = days_late.into_iter().chain(attempts).collect();
+    let mut unused = rows::unused_columns(TABLE, titles, &people, &read);
     unused.extend(rows::others(TABLE, rows, |row| row == heading || named.contains(&row)));
     for &row in &named {
         if rows[row].iter().skip(titles.len()).any(|cell| !cell.trim().is_empty()) {
@@ -296,6 +300,9 @@ mod tests {
 
     #[test]
     fn a_row_is_removed_if_its_meaning_changes() {
+        let removed = |old: &[Vec<String>], new: &[Vec<String>]| {
+            LateDays(new.into()).removed_from(&LateDays(old.into()), &[])
+        };
         let rows = |text: &str| Table::parse(text.as_bytes()).unwrap().by_line();
         let old = rows("first name,last name,days_late,attempts\nKim,Lee,1,2\n");
         let resaved = rows("Attempts;Days late;Last name;First name;remark\n2;1,0;Lee;Kim;ill\n");

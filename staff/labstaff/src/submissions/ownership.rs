@@ -9,14 +9,14 @@ use std::path::{Path, PathBuf};
 use lab::Error;
 use lab::os::output::resolved;
 use laboutput::Folder;
-use serde::Deserialize;
 use serde_json::Value;
 
-use super::details::{self, Details};
+use super::details;
 use super::feedback::{FEEDBACK, Scaling, feedback, transcript};
 use super::hidden_seeds::KEPT;
 use super::plan::{PLAN, Plan};
-use super::report::Report;
+use super::records::{self, DECISIONS};
+use super::result_file::ResultFile;
 use super::{control, overview};
 use crate::folder::{entries, file_name};
 
@@ -45,7 +45,7 @@ pub(crate) fn check_inputs<'a>(
     inputs: impl Iterator<Item = &'a Path>,
 ) -> Result<(), Error> {
     let inputs: Vec<PathBuf> = inputs.map(resolved).collect::<Result<_, _>>()?;
-    let of_class = [PLAN, SUMMARY]
+    let of_class = [PLAN, DECISIONS, SUMMARY]
         .map(|name| format!("{name}.json"))
         .into_iter()
         .chain([overview::PAGE.into(), overview::PROJECTOR_PAGE.into()]);
@@ -67,6 +67,9 @@ pub(crate) fn open(path: &Path) -> Result<Folder, Error> {
     let out = Folder::new(path);
     let Some(plan) = Plan::read(path)? else { return Ok(out) };
     adopt(&out, &format!("{PLAN}.json"), |_| true)?;
+    // A shard's plan may have been copied over the listed one.
+    out.record(&format!("{PLAN}.json"), plan.text().as_bytes())?;
+    adopt(&out, &format!("{DECISIONS}.json"), |bytes| has_schema(bytes, &[records::SCHEMA]))?;
     adopt(&out, KEPT, is_generated_secret)?;
     adopt(&out, &format!("{SUMMARY}.json"), |bytes| has_schema(bytes, &[SUMMARY_SCHEMA]))?;
     for shard in 1..=plan.shards {
@@ -82,10 +85,9 @@ pub(crate) fn open(path: &Path) -> Result<Folder, Error> {
 fn adopt_result(out: &Folder, name: &str) -> Result<(), Error> {
     let [data, text, page] = result_files(name);
     let read = |file: &str| fs::read(out.path().join(file)).unwrap_or_default();
-    let json: Value = serde_json::from_slice(&read(&data)).unwrap_or_default();
-    let (Ok(report), Ok(details)) = (Report::deserialize(&json), Details::deserialize(&json)) else {
-        return Ok(());
-    };
+    let Some(result) = ResultFile::read(out.path(), name) else { return Ok(()) };
+    let Some(details) = result.details() else { return Ok(()) };
+    let ResultFile { json, shown: report, .. } = result;
     // A result under another name is a copy that someone has made.
     if json["schema"] != details::SCHEMA || report.name != name {
         return Ok(());
@@ -122,7 +124,7 @@ pub(crate) fn is_confidential(content: &[u8]) -> bool {
     is_generated_secret(content)
         || is_class_table(content)
         || overview::is_page(content)
-        || has_schema(content, &[SUMMARY_SCHEMA, details::SCHEMA, control::SCHEMA])
+        || has_schema(content, &[SUMMARY_SCHEMA, details::SCHEMA, control::SCHEMA, records::SCHEMA])
 }
 
 fn has_schema(content: &[u8], schemas: &[&str]) -> bool {

@@ -13,11 +13,9 @@ use labgrading::bytes_hash;
 use laboutput::Folder;
 use serde::{Deserialize, Serialize};
 
-use super::corrections::adjustments::Adjustments;
-use super::corrections::bases::Bases;
 use super::corrections::weights::Weights;
+use super::decisions::Decisions;
 use super::hidden_seeds::{Derivation, KEPT};
-use super::late_days::LateDays;
 use super::submission::Submission;
 use crate::roster::authors::{Author, authors};
 use crate::roster::identity::{Submitter, Submitters};
@@ -48,16 +46,9 @@ pub(crate) struct Plan {
     /// What was graded, in command-line syntax.
     #[serde(default)]
     pub(crate) asked: String,
-    /// The table of late days. A later run without a table reuses it.
-    #[serde(default)]
-    pub(crate) late: LateDays,
-    /// The corrections from `cargo lab collect`. Later runs keep them.
-    #[serde(default, skip_serializing_if = "Weights::is_empty")]
-    pub(crate) weights: Weights,
-    #[serde(default, skip_serializing_if = "Adjustments::is_empty")]
-    pub(crate) adjustments: Adjustments,
-    #[serde(default, skip_serializing_if = "Bases::is_empty")]
-    pub(crate) adjusted_work: Bases,
+    /// In the file, these are only defaults. `records::apply` replaces them with the folder's decisions.
+    #[serde(flatten)]
+    pub(crate) decisions: Decisions,
     /// The authors that the course system's metadata files name. An export needs them.
     #[serde(default, skip_serializing_if = "Submitters::is_empty")]
     pub(crate) submitters: Submitters,
@@ -91,6 +82,9 @@ pub(crate) struct Assignment {
     pub(crate) folder: String,
     /// The IDs of the tests.
     pub(crate) tests: Vec<String>,
+    /// Their points in the catalogue. Older releases did not record them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) points: BTreeMap<String, u32>,
     /// A hash of the kit, the tests and the options. It is the same on every machine.
     pub(crate) tests_hash: String,
     /// The [`Assignment::hash`] of each submission.
@@ -145,8 +139,16 @@ impl Plan {
         }
     }
 
-    fn stages(&self) -> Option<BTreeSet<&str>> {
-        Some(self.assignment.as_ref()?.tests.iter().map(|id| stage_of(id)).collect())
+    pub(super) fn stages(&self) -> Option<BTreeSet<String>> {
+        Some(self.assignment.as_ref()?.tests.iter().map(|id| stage_of(id).into()).collect())
+    }
+
+    /// The weights of the tests that are graded.
+    pub(super) fn weights(&self) -> Weights {
+        match self.assignment.as_ref().filter(|assignment| !assignment.points.is_empty()) {
+            Some(assignment) => self.decisions.weights.for_tests(&assignment.points),
+            None => self.decisions.weights.clone(),
+        }
     }
 
     pub(crate) fn authors(&self) -> Vec<Author> {
@@ -211,8 +213,11 @@ impl Plan {
     }
 
     pub(crate) fn write(&self, out: &Folder) -> Result<(), Error> {
-        let text = serde_json::to_string_pretty(self).expect("a plan is plain data");
-        Ok(out.write(&format!("{PLAN}.json"), text + "\n")?)
+        Ok(out.write(&format!("{PLAN}.json"), self.text())?)
+    }
+
+    pub(super) fn text(&self) -> String {
+        serde_json::to_string_pretty(self).expect("a plan is plain data") + "\n"
     }
 
     /// The shard that grades the submission at this index.

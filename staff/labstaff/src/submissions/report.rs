@@ -27,7 +27,7 @@ pub(crate) struct Report {
     pub(crate) points: Option<u32>,
     /// The percentage of points deducted, and the reason.
     #[serde(default)]
-    percent_off: u32,
+    pub(crate) percent_off: u32,
     #[serde(default)]
     taken_off: String,
     /// The parts of `percent_off`.
@@ -68,7 +68,7 @@ pub(crate) struct Report {
     #[serde(flatten)]
     pub(crate) provenance: Provenance,
     /// The policy from which `points` were computed.
-    pub(super) policy: Option<Policy>,
+    pub(crate) policy: Option<Policy>,
     pub(crate) look_at: Vec<Line>,
     pub(crate) stages: Vec<Score>,
     pub(crate) tests: Vec<Score>,
@@ -237,7 +237,7 @@ impl Report {
             build_doubts: Vec::new(),
             students_compiler: None,
             provenance: Provenance::default(),
-            policy: None,
+            policy: Some(catalog.policy),
             look_at: lines_to_look_at(submission),
             stages,
             tests,
@@ -344,12 +344,8 @@ impl Report {
         out_of(self.points, self.max_points)
     }
 
-    /// The grade, for comparisons. Exports give no score to a submission with nothing to grade, which differs from 0.
     pub(crate) fn grade(&self) -> String {
-        match self.status {
-            Status::NothingToGrade => self.status.describe().into(),
-            _ => self.out_of(),
-        }
+        grade_text(self.status, self.points, self.max_points)
     }
 
     /// False if the kit or the machine failed, so the submission must be regraded.
@@ -425,6 +421,14 @@ fn sum(stage: &str, tests: &[Score]) -> Option<Score> {
 /// Converts a grade to a scale that ends at `maximum`, rounded to two decimals.
 pub(crate) fn scale(points: u32, max_points: u32, maximum: f64) -> f64 {
     (f64::from(points) / f64::from(max_points) * maximum * 100.0).round() / 100.0
+}
+
+/// A grade, for comparisons. Exports give no score to a submission with nothing to grade, which differs from 0.
+pub(super) fn grade_text(status: Status, points: Option<u32>, max_points: u32) -> String {
+    match status {
+        Status::NothingToGrade => status.describe().into(),
+        _ => out_of(points, max_points),
+    }
 }
 
 pub(crate) fn out_of(points: Option<u32>, max_points: u32) -> String {

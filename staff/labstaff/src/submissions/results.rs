@@ -4,7 +4,6 @@
 //! last: once it exists, every file that it refers to is complete.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::path::Path;
 
 use lab::picture::{page, page_name};
@@ -13,20 +12,20 @@ use lab::terminal::put;
 use lab::{Error, show};
 use labgrading::Catalog;
 use laboutput::Folder;
-use serde::Deserialize;
-use serde::de::DeserializeOwned;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::control::Control;
-use super::details::{self, Details, TestDetails};
+use super::decisions::Decisions;
+use super::details::{self, Details};
 use super::feedback::{Document, Scaling, feedback, transcript};
 use super::outcome::{Status, SubmissionOutcome};
 use super::overview::{self, Book, Overview};
 use super::ownership::{self, SUMMARY, SUMMARY_SCHEMA};
 use super::plan::Plan;
+use super::records::Record;
 use super::report::Report;
-use super::scoring::Scoring;
-use super::{changes, hidden_seeds, review, summary, unstarted};
+use super::result_file::ResultFile;
+use super::{changes, hidden_seeds, review, summarized, summary, unstarted};
 use crate::stderr::{folded, say, shortened};
 
 /// Removes an earlier run's summary, so that it cannot be mistaken for this run's after an interruption. With
@@ -43,52 +42,36 @@ pub(crate) fn prepare(out: &Folder, new_secret: bool) -> Result<(), Error> {
 
 /// The report that an earlier run wrote for a submission; `None` if it is missing or unreadable.
 pub(crate) fn read(out: &Path, name: &str) -> Option<Report> {
-    read_as(out, name)
+    Some(ResultFile::read(out, name)?.shown)
 }
 
-/// The grades in an earlier run's summary, by submission.
-pub(crate) fn summarized(out: &Path) -> BTreeMap<String, String> {
-    let summary: Value = read_as(out, SUMMARY).unwrap_or_default();
-    let reports = Vec::<Report>::deserialize(&summary["submissions"]).unwrap_or_default();
-    reports.iter().map(|report| (report.name.clone(), report.grade())).collect()
-}
-
-/// The hidden seed that each test of a graded submission ran first, by test ID.
-pub(crate) fn first_hidden_seeds(out: &Path, name: &str) -> BTreeMap<String, u64> {
-    let first = |test: TestDetails| {
-        let hidden = test.seeds.iter().map(|run| run.seed).filter(|seed| *seed >= hidden_seeds::FIRST);
-        Some((test.id, hidden.min()?))
-    };
-    read_as::<Details>(out, name).unwrap_or_default().tests.into_iter().filter_map(first).collect()
-}
-
-/// The feedback on a graded submission, with the name of its `student` from a gradebook.
+/// The feedback on the submission `name`, with its current `report`.
 pub(crate) fn feedback_on(
     out: &Path,
     name: &str,
-    student: Option<String>,
+    report: &Report,
     scaling: Scaling,
 ) -> Result<Document, Error> {
-    let (mut report, details) = read(out, name).zip(read_as(out, name)).ok_or_else(|| damaged(name))?;
-    report.name = student.unwrap_or(report.name);
-    Ok(feedback(&report, &details, scaling))
+    let mut file = ResultFile::read(out, name).ok_or_else(|| damaged(name))?;
+    file.show(report);
+    Ok(feedback(report, &file.details().ok_or_else(|| damaged(name))?, scaling))
 }
 
-fn read_as<T: DeserializeOwned>(out: &Path, name: &str) -> Option<T> {
-    serde_json::from_slice(&fs::read(out.join(format!("{name}.json"))).ok()?).ok()
-}
-
-/// The reports on all submissions of a plan.
+/// Reads the results of all submissions of a plan. They are large, so only what `keep` returns stays in memory.
 ///
 /// # Errors
 ///
 /// If one is missing, or is for other files or other tests.
-pub(crate) fn read_all(out: &Path, plan: &Plan) -> Result<Vec<Report>, Error> {
+pub(crate) fn read_all<T>(
+    out: &Path,
+    plan: &Plan,
+    keep: impl Fn(&str, ResultFile) -> T,
+) -> Result<Vec<T>, Error> {
     let (mut reports, mut missing, mut shards) = (Vec::new(), Vec::new(), BTreeSet::new());
     let _progress = Progress::new("reading the results");
     for (place, name) in plan.submissions.iter().enumerate() {
-        match read(out, name).filter(|report| plan.accepts(name, &report.input)) {
-            Some(report) => reports.push(report),
+        match ResultFile::read(out, name).filter(|file| plan.accepts(name, &file.shown.input)) {
+            Some(file) => reports.push(keep(name, file)),
             None => {
                 missing.push(name);
                 shards.insert(plan.shard_of(place).number);
@@ -111,44 +94,78 @@ pub(crate) fn read_all(out: &Path, plan: &Plan) -> Result<Vec<Report>, Error> {
     ))))
 }
 
-/// Recomputes the grades of a complete class, sets aside the results that have no submission, and writes the class's
-/// page. Then writes the summary, which marks the folder as complete.
+/// Records the decisions of a complete class, renders its `reports`, and sets aside the results that have no submission.
+/// Then writes the summary, which marks the folder as complete.
 pub(crate) fn conclude(
     out: &Folder,
-    plan: &Plan,
-    scoring: &Scoring,
+    plan: &mut Plan,
     book: &Book<'_>,
-    reports: &mut [Report],
+    reports: &[Report],
 ) -> Result<(), Error> {
-    let (control, progress) = (Control::of_class(out.path(), plan), Progress::new("updating the results"));
+    let summarized = summarized::read(out.path()).unwrap_or_default();
+    changes::compare(&summarized, plan, reports);
+    prepare(out, false)?;
+    Record::write(out, plan)?;
+    plan.write(out)?;
+    let control = Control::of_class(out.path(), plan);
+    let progress = Progress::new("updating the results");
     let mut overview = Overview::new(book, &control);
-    for (number, (name, report)) in plan.submissions.iter().zip(&mut *reports).enumerate() {
+    let mut seeds = BTreeMap::new();
+    let mut seed_warning = None;
+    for (number, (name, report)) in plan.submissions.iter().zip(reports).enumerate() {
         progress.say(format!("updating result {} of {}", number + 1, plan.submissions.len()));
-        let details = amend(out, plan, name, report, |report| scoring.apply(name, report), &|line| {
-            progress.make_room(|| say(line))
-        })?;
-        overview.add(
-            name,
-            report,
-            &details.or_else(|| read_as(out.path(), name)).ok_or_else(|| damaged(name))?,
-        );
+        let file = ResultFile::read(out.path(), name).ok_or_else(|| damaged(name))?;
+        let stored = file.shown.grade();
+        let details = update(out, name, file, report)?;
+        if summarized.is_empty() && stored != report.grade() {
+            progress.make_room(|| tell_change(plan, name, &stored, report));
+        }
+        seed_warning = seed_warning.or_else(|| compare_seeds(&mut seeds, plan, name, &details));
+        overview.add(name, report, &details);
     }
     drop(progress);
+    if let Some(warning) = seed_warning {
+        say(&warning);
+    }
     changes::conclude(out, plan, reports)?;
     let findings = [warnings(out.path(), plan, reports), copies(plan)].concat();
     out.write(overview::PAGE, overview.html(reports, &findings))?;
     out.write(overview::PROJECTOR_PAGE, overview.projector_html(reports))?;
-    Ok(out.write(&format!("{SUMMARY}.json"), pretty(&summary(reports, plan)))?)
+    Ok(out.write(&format!("{SUMMARY}.json"), format!("{:#}\n", summary(reports, plan)))?)
+}
+
+/// A warning if shards used different secrets or derivations. `seen` has a submission's first hidden seed for each test.
+fn compare_seeds<'a>(
+    seen: &mut BTreeMap<String, (&'a str, u64)>,
+    plan: &Plan,
+    name: &'a str,
+    details: &Details,
+) -> Option<String> {
+    for test in &details.tests {
+        let hidden = test.seeds.iter().map(|run| run.seed).filter(|seed| *seed >= hidden_seeds::FIRST);
+        let Some(seed) = hidden.min() else { continue };
+        let (other, other_seed) = *seen.entry(test.id.clone()).or_insert((name, seed));
+        // A test whose process died may not list all of its seeds.
+        if seed.abs_diff(other_seed) >= plan.hidden_seeds.max(1) {
+            return Some(format!(
+                "warning: {other} and {name} ran on different hidden seeds.\n\
+                 For equal seeds, rerun all shards in this folder, with one --secret."
+            ));
+        }
+    }
+    None
 }
 
 /// The warnings about the class as a whole.
 pub(crate) fn warnings(out: &Path, plan: &Plan, reports: &[Report]) -> Vec<String> {
-    let mut warnings = plan.adjustments.warnings(&plan.authors(), reports);
-    warnings.extend(plan.adjusted_work.reviews(&plan.adjustments, &plan.authors(), reports));
-    if !plan.weights.is_empty() {
+    let Decisions { adjustments, adjusted_work, .. } = &plan.decisions;
+    let authors = plan.authors();
+    let mut warnings = adjustments.warnings(&authors, reports);
+    warnings.extend(adjusted_work.reviews(adjustments, &authors, reports));
+    if !plan.weights().is_empty() {
         warnings.push(folded(&format!(
             "note: these weights replace the catalogue's points: {}",
-            plan.weights.describe()
+            plan.weights().describe()
         )));
     }
     warnings.extend(unstarted::warning(plan, out, reports));
@@ -208,60 +225,56 @@ pub(crate) fn write(
     out: &Folder,
     plan: &Plan,
     name: &str,
-    report: &Report,
+    (unscored, report): (&Report, &Report),
     outcome: &SubmissionOutcome,
     pages: usize,
     hidden: &BTreeSet<String>,
 ) -> Result<(), Error> {
-    let (pages, before) = (write_pages(out, name, outcome, pages, hidden)?, read(out.path(), name));
-    let object = details::to_json(report, outcome, pages, hidden, before.as_ref());
-    let stored = before.map(|before| before.grade()).or_else(|| former_grade(out.path(), plan, name));
-    save(out, plan, name, (stored, report), &object, &say).map(drop)
-}
-
-/// Changes the report of a submission that was graded earlier, and renders its files again if that made a difference.
-/// In that case, returns its details.
-pub(crate) fn amend(
-    out: &Folder,
-    plan: &Plan,
-    name: &str,
-    report: &mut Report,
-    change: impl FnOnce(&mut Report) -> Result<(), Error>,
-    tell: &dyn Fn(&str),
-) -> Result<Option<Details>, Error> {
-    let (old, stored) = (json!(report), report.grade());
-    change(report)?;
-    let new = json!(report);
-    if old == new {
-        return Ok(None);
+    let before = ResultFile::read(out.path(), name);
+    // Another command may have graded a newer submission meanwhile, or have written a summary.
+    if !plan.accepts(name, &report.input)
+        && before.as_ref().is_some_and(|file| plan.accepts(name, &file.shown.input))
+    {
+        return Ok(());
     }
-    let mut object: Map<String, Value> = read_as(out.path(), name).ok_or_else(|| damaged(name))?;
-    object.get_mut("tests").into_iter().for_each(|tests| details::copy_scores(report, tests));
-    let is_changed = |field: &String| field != "tests" && old.get(field) != new.get(field);
-    object.retain(|field, _| !is_changed(field));
-    object.extend(new.as_object().cloned().into_iter().flatten().filter(|(field, _)| is_changed(field)));
-    save(out, plan, name, (Some(stored), report), &object.into(), tell).map(Some)
+    prepare(out, false)?;
+    let pages = write_pages(out, name, outcome, pages, hidden)?;
+    let regressions = before.as_ref().map(|file| details::regressions(&file.unscored(), unscored));
+    let json = details::to_json(report, outcome, pages, hidden, regressions.unwrap_or_default());
+    save(out, name, &ResultFile::new(json, unscored, report.clone()))?;
+    if let Some(stored) =
+        before.map(|file| file.shown.grade()).or_else(|| former_grade(out.path(), plan, name))
+    {
+        tell_change(plan, name, &stored, report);
+    }
+    Ok(())
 }
 
-/// Writes a result file, and the feedback that is rendered from it. Every change to a `stored` grade passes
-/// through here, and is described to `tell`.
-fn save(
+/// Renders a submission's files again, unless they already show `report`.
+pub(crate) fn update(
     out: &Folder,
-    plan: &Plan,
     name: &str,
-    (stored, report): (Option<String>, &Report),
-    object: &Value,
-    tell: &dyn Fn(&str),
+    mut file: ResultFile,
+    report: &Report,
 ) -> Result<Details, Error> {
-    let details = Details::deserialize(object).map_err(|_| damaged(name))?;
-    let [data, text, page] = ownership::result_files(name);
-    out.write(&page, feedback(report, &details, Scaling::default()).html())?;
-    out.write(&text, transcript(report, &details))?;
-    // This file is written last because it marks the submission as graded.
-    out.write(&data, pretty(object))?;
-    if let Some(old) = stored.filter(|old| *old != report.grade()) {
-        tell(&changes::line(&plan.submitters, name, &old, &report.grade()));
+    if file.show(report) { save(out, name, &file) } else { file.details().ok_or_else(|| damaged(name)) }
+}
+
+/// Says so if a grade differs from the `stored` one.
+pub(crate) fn tell_change(plan: &Plan, name: &str, stored: &str, report: &Report) {
+    if stored != report.grade() {
+        say(&changes::line(&plan.submitters, name, stored, &report.grade()));
     }
+}
+
+/// Writes a result file, and the feedback that is rendered from it.
+fn save(out: &Folder, name: &str, file: &ResultFile) -> Result<Details, Error> {
+    let details = file.details().ok_or_else(|| damaged(name))?;
+    let [data, text, page] = ownership::result_files(name);
+    out.write(&page, feedback(&file.shown, &details, Scaling::default()).html())?;
+    out.write(&text, transcript(&file.shown, &details))?;
+    // This file is written last because it marks the submission as graded.
+    out.write(&data, file.text())?;
     Ok(details)
 }
 
@@ -272,7 +285,7 @@ fn former_grade(out: &Path, plan: &Plan, name: &str) -> Option<String> {
     former.or_else(|| read(&out.join(changes::SET_ASIDE), name).map(|report| report.grade()))
 }
 
-fn damaged(name: &str) -> Error {
+pub(crate) fn damaged(name: &str) -> Error {
     Error::Kit(format!("{name}.json in the results folder is damaged; delete it, and grade again"))
 }
 
@@ -315,8 +328,4 @@ fn summary(reports: &[Report], plan: &Plan) -> Value {
         "kit_trouble": count(Status::KitTrouble),
         "submissions": reports,
     })
-}
-
-fn pretty(value: &Value) -> String {
-    format!("{value:#}\n")
 }

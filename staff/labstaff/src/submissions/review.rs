@@ -113,7 +113,7 @@ impl Regrade<'_> {
         let mut asked = lablauncher::code::students_codes()
             .iter()
             .fold(asked, |asked, code| asked.replace(code.suffix, ""));
-        if !self.plan.late.is_empty() {
+        if !self.plan.decisions.late.is_empty() {
             asked += " --metadata FILE";
         }
         let secret = self.plan.secret.clone().unwrap_or_else(|| self.out.join(KEPT));

@@ -1,4 +1,4 @@
-//! Turns a submission's verdicts into its grade, with the class's weights, late days and adjustments.
+//! Computes a grade from a submission's verdicts and the assignment's decisions. It depends on nothing else.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use super::late_days::HandedIn;
 use super::plan::Plan;
 use super::report::Report;
 
-/// The tables of a plan, matched to its submissions.
+/// The decisions of a plan, matched to its submissions.
 pub(crate) struct Scoring {
     weights: Weights,
     /// `None` if each result keeps its penalties.
@@ -20,25 +20,40 @@ pub(crate) struct Scoring {
 }
 
 impl Scoring {
-    /// Without a `policy`, penalties are not recomputed.
-    ///
     /// # Errors
     ///
     /// If it is unclear to whom a row of a table applies.
-    pub(crate) fn of(plan: &Plan, policy: Option<Policy>) -> Result<Scoring, Error> {
+    pub(crate) fn of(plan: &Plan) -> Result<Scoring, Error> {
         let authors = plan.authors();
-        let penalties =
-            policy.map(|policy| plan.late.of(&authors).map(|late| (policy, late.handed_in))).transpose()?;
-        Ok(Scoring { weights: plan.weights.clone(), penalties, adjustments: plan.adjustments.of(&authors)? })
+        let penalties = match plan.decisions.policy {
+            Some(policy) => Some((policy, plan.decisions.late.of(&authors)?.handed_in)),
+            None => None,
+        };
+        Ok(Scoring {
+            weights: plan.weights(),
+            penalties,
+            adjustments: plan.decisions.adjustments.of(&authors)?,
+        })
     }
 
-    /// Recomputes the grade of the submission called `name`.
-    pub(crate) fn apply(&self, name: &str, report: &mut Report) -> Result<(), Error> {
-        self.weights.apply(report)?;
+    /// The report on the submission called `name`, from one that has only its verdicts.
+    ///
+    /// # Errors
+    ///
+    /// If a result from an older release lacks what a weight needs.
+    pub(crate) fn grade(&self, name: &str, unscored: &Report) -> Result<Report, Error> {
+        let mut report = unscored.clone();
+        self.weights.apply(&mut report)?;
         if let Some((policy, handed_in)) = &self.penalties {
             report.deduct(policy, handed_in.get(name).copied().unwrap_or_default());
         }
         report.adjust(self.adjustments.get(name).cloned().unwrap_or_default());
-        Ok(())
+        Ok(report)
     }
+}
+
+/// Like [`Scoring::grade`], for all submissions of a plan.
+pub(crate) fn grade_all(plan: &Plan, unscored: &[Report]) -> Result<Vec<Report>, Error> {
+    let scoring = Scoring::of(plan)?;
+    plan.submissions.iter().zip(unscored).map(|(name, report)| scoring.grade(name, report)).collect()
 }

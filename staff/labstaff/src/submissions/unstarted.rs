@@ -34,7 +34,7 @@ pub(crate) fn warning(plan: &Plan, out: &Path, reports: &[Report]) -> Option<Str
     let folder =
         plan.assignment.as_ref().map_or("DIR".into(), |assignment| quoted(Path::new(&assignment.folder)));
     let stages = if started.is_empty() { "STAGES".into() } else { started.join(" ") };
-    let late = if plan.late.is_empty() { "" } else { " --metadata FILE" };
+    let late = if plan.decisions.late.is_empty() { "" } else { " --metadata FILE" };
     Some(format!("{text}\n    cargo lab grade {folder} {stages} --out {}{options}{late}", quoted(out)))
 }
 

@@ -171,7 +171,7 @@ fn corrected_results_keep_their_corrections_until_they_are_undone() {
     copy_folder(&workspace().join("staff/released/grades-corrected"), folder.path());
     let out = path(folder.path());
     let mut expected = listing(folder.path());
-    expected.push("class-projector.html".into());
+    expected.extend([".raftlab-lock", "class-decisions.json", "class-projector.html"].map(String::from));
     expected.sort();
     said(&["collect", out]);
     assert_eq!(listing(folder.path()), expected, "no file needs a backup");

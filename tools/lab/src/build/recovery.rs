@@ -90,16 +90,30 @@ impl Mark {
 fn lock(path: &Path) -> Result<File, Error> {
     let file = File::options().write(true).create(true).truncate(false).open(path);
     let file = file.map_err(|error| Error::file("create", path, &error))?;
+    wait_for_lock(|| file.try_lock(), "waiting for the build of another `cargo lab` command")
+        .map_err(|_| Error::Interrupted("interrupted while waiting to build; nothing was graded".into()))?;
+    Ok(file)
+}
+
+/// Waits until `try_lock` succeeds, and shows the text `waiting` meanwhile. Returns false if the file cannot be locked.
+///
+/// # Errors
+///
+/// If the user interrupts it.
+pub fn wait_for_lock(try_lock: impl Fn() -> Result<(), TryLockError>, waiting: &str) -> Result<bool, Error> {
     let mut progress = None;
     // A blocking call would not notice Ctrl-C.
-    while let Err(TryLockError::WouldBlock) = file.try_lock() {
-        if interrupt::requested() {
-            return Err(Error::Interrupted("interrupted while waiting to build; nothing was graded".into()));
+    loop {
+        match try_lock() {
+            Err(TryLockError::WouldBlock) => {}
+            result => return Ok(result.is_ok()),
         }
-        progress.get_or_insert_with(|| Progress::new("waiting for the build of another `cargo lab` command"));
+        if interrupt::requested() {
+            return Err(Error::Interrupted(format!("interrupted while {waiting}")));
+        }
+        progress.get_or_insert_with(|| Progress::new(waiting));
         thread::sleep(POLL_INTERVAL);
     }
-    Ok(file)
 }
 
 /// Reads the marker: the start time and the process group of the build. If the marker is only partly written, falls

@@ -8,11 +8,11 @@ use lab::os::archive::{Files, gzip, tar};
 use lab::os::output::Output;
 use lab::terminal::progress::Progress;
 
+use super::class::Class;
 use super::input::Graded;
 use super::summary::{Summary, Topic};
 use crate::roster::systems::{canvas, moodle};
 use crate::submissions::feedback::{Document, FEEDBACK, Scaling};
-use crate::submissions::plan::Plan;
 use crate::submissions::results;
 use crate::zip::zip;
 
@@ -21,12 +21,14 @@ const PAGE: &str = "feedback.html";
 /// Writes the archive `file` from the results in `out`, and adds to the summary.
 pub(super) fn write(
     file: &Path,
-    (out, plan): (&Path, &Plan),
-    class: &[Graded],
+    out: &Path,
+    class: &Class,
     students: &BTreeMap<String, Vec<String>>,
     scaling: Scaling,
     summary: &mut Summary,
 ) -> Result<(), Error> {
+    let reports = class.reports_by_name();
+    let Class { plan, exported: class, .. } = class;
     let mut files = Files::new();
     let progress = Progress::new("writing the feedback");
     for (number, graded @ Graded { name, .. }) in (1..).zip(class) {
@@ -35,7 +37,9 @@ pub(super) fn write(
         let upload = plan.assignment.as_ref().and_then(|assignment| assignment.uploads.get(name));
         let entry = match graded.score() {
             Some(_) => {
-                entry(name, upload, &results::feedback_on(out, name, student, scaling)?.self_contained())
+                let mut report = reports[&**name].clone();
+                report.name = student.unwrap_or(report.name);
+                entry(name, upload, &results::feedback_on(out, name, &report, scaling)?.self_contained())
             }
             None => Err("it has no score"),
         };

@@ -225,6 +225,7 @@ fn rows_of<'a>(
 mod tests {
     use super::super::input::graded;
     use super::*;
+    use crate::commands::export::class::Class;
     use crate::roster::authors::authors;
     use crate::submissions::plan::Assignment;
 
@@ -260,7 +261,7 @@ Participant 9,Kim Lee,,5
             assign(&mut authors, &Table::parse(names.as_bytes()).unwrap().rows).unwrap();
         }
         let plan = Plan { assignment: Some(Assignment::default()), ..Plan::default() };
-        let mut summary = Summary::of(&plan, Path::new(""), class);
+        let mut summary = Summary::of(&Class { plan, ..Class::default() }, Path::new(""), class);
         let filled =
             fill(Table::parse(text.as_bytes()).unwrap(), arguments, &authors, class, &mut summary).unwrap();
         let rows = Table::parse(&filled.table).unwrap().rows;

@@ -1,19 +1,12 @@
-//! Reads a submission's results from its file in the results folder.
+//! A submission's results, as the formats need them.
 
-use std::fs;
-use std::path::Path;
-
-use lab::Error;
 use lab::run::grade::NotJudged;
 use labgrading::Class;
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 
-use crate::stderr::folded;
 use crate::submissions::corrections::Corrections;
-use crate::submissions::plan::Plan;
 use crate::submissions::report::{Left, penalty, scale};
-use crate::submissions::results;
+use crate::submissions::result_file::ResultFile;
 
 /// The results of a submission, as written by `cargo lab grade`.
 #[derive(Debug, Deserialize)]
@@ -31,8 +24,6 @@ pub(super) struct Graded {
     pub(super) corrections: Corrections,
     /// Whose earlier labs the tests ran on.
     ran_on: Option<String>,
-    #[serde(default)]
-    input: String,
     #[serde(default)]
     pub(super) ignored: Vec<Left>,
     /// The grade, after any deduction. `None` if it was skipped, or if the kit or the machine failed.
@@ -70,53 +61,10 @@ pub(super) struct TestResult {
     report: Option<String>,
 }
 
-/// The names of all submissions, from the summary.
-#[derive(Deserialize)]
-struct Summary {
-    submissions: Vec<Named>,
-}
-
-#[derive(Deserialize)]
-struct Named {
-    name: String,
-}
-
-/// Reads the results of the submission called `name`, or of all submissions.
-pub(super) fn read_all(out: &Path, plan: &Plan, name: Option<&str>) -> Result<Vec<Graded>, Error> {
-    if let Some(name) = name {
-        // A result file can be exported without its plan.
-        let has_file = plan.assignment.is_none() && out.join(format!("{name}.json")).is_file();
-        let name =
-            &if has_file || plan.submissions.is_empty() { name.into() } else { plan.find_submission(name)? };
-        let graded = Graded::read(out, name)?;
-        if !plan.accepts(name, &graded.input) {
-            let why = format!("the result of {name} is for other files or other tests; grade it again");
-            return Err(Error::Usage(folded(&why)));
-        }
-        return Ok(vec![graded]);
-    }
-    results::read_all(out, plan).map_err(|missing| Error::Usage(missing.to_string()))?;
-    let summary: Summary = read(out, "grades")?;
-    summary.submissions.iter().map(|submission| Graded::read(out, &submission.name)).collect()
-}
-
-fn read<T: DeserializeOwned>(out: &Path, name: &str) -> Result<T, Error> {
-    let file = out.join(format!("{name}.json"));
-    let text = fs::read(&file).map_err(|error| {
-        Error::Usage(folded(&format!(
-            "there are no complete results in {}: {error}. `cargo lab grade` writes them, or \
-             `cargo lab collect` for shards",
-            file.display()
-        )))
-    })?;
-    serde_json::from_slice(&text)
-        .map_err(|error| Error::Usage(format!("{} is not from `cargo lab grade`: {error}", file.display())))
-}
-
 impl Graded {
-    /// Reads a result. A waived test then counts as passed, because most formats have no third verdict.
-    fn read(out: &Path, name: &str) -> Result<Graded, Error> {
-        let mut graded: Graded = read(out, name)?;
+    /// What a result shows. A waived test then counts as passed, because most formats have no third verdict.
+    pub(super) fn of(file: &ResultFile) -> Option<Graded> {
+        let mut graded = Graded::deserialize(&file.json).ok()?;
         let failures = graded.tests.iter().filter_map(|test| Some((&*test.id, test.class?)));
         graded.note = graded.corrections.shown_note(&graded.note, failures);
         for test in &mut graded.tests {
@@ -125,7 +73,7 @@ impl Graded {
                 test.report = Some("Waived by the course staff.".into());
             }
         }
-        Ok(graded)
+        Some(graded)
     }
 
     /// The points that penalties have taken, and those that adjustments have added, before any scaling.

@@ -1,8 +1,9 @@
 //! `cargo lab export`: converts the results of `cargo lab grade` to the formats that schools use.
 //!
-//! `input.rs` reads the results. Each format has its own file, which cites the format's documentation.
+//! `class.rs` computes the grades. Each format has its own file, which cites the format's documentation.
 //! `summary.rs` lists what to check.
 
+mod class;
 mod classroom50;
 mod column;
 mod csv;
@@ -23,11 +24,12 @@ use lab::terminal::progress::Progress;
 use lab::terminal::put_bytes;
 use serde_json::Value;
 
+use self::class::Class;
 use self::gradebook::GradebookArguments;
 use self::summary::{Summary, Topic};
 use crate::stderr::say;
 use crate::submissions::feedback::Scaling;
-use crate::submissions::plan::Plan;
+use crate::submissions::lock::Lock;
 
 /// The text of `cargo lab export --help`.
 pub(crate) const HELP: &str = "\
@@ -103,9 +105,10 @@ pub(super) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), E
     if arguments.corrections && !matches!(arguments.format, Format::Csv) {
         return Err(Error::Usage("--corrections adds columns only to the format csv".into()));
     }
-    let plan = Plan::read(&arguments.out)?.unwrap_or_default();
+    let _lock = Lock::for_reading(&arguments.out)?;
     let progress = Progress::exclusive("reading the results");
-    let graded = input::read_all(&arguments.out, &plan, arguments.name.as_deref())?;
+    let class = Class::read(&arguments.out, arguments.name.as_deref())?;
+    let graded = &class.exported;
     let is_for_one =
         matches!(arguments.format, Format::Gradescope | Format::Prairielearn | Format::Classroom50);
     if is_for_one && graded.len() > 1 {
@@ -122,7 +125,7 @@ pub(super) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), E
             failed.name, failed.note
         )));
     }
-    let mut summary = Summary::of(&plan, &arguments.out, &graded);
+    let mut summary = Summary::of(&class, &arguments.out, graded);
     drop(progress);
     if arguments.gradebook.scale {
         summary.add(
@@ -139,16 +142,16 @@ pub(super) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), E
         Format::Gradescope => pretty(&gradescope::results(&graded[0])),
         Format::Prairielearn => pretty(&prairielearn::results(&graded[0])),
         Format::Classroom50 => pretty(&classroom50::result(&graded[0], |name| std::env::var(name).ok())?),
-        Format::Junit => junit::report(&graded).into(),
-        Format::Csv => csv::csv(&graded, arguments.corrections).into(),
+        Format::Junit => junit::report(graded).into(),
+        Format::Csv => csv::csv(graded, arguments.corrections).into(),
         Format::Canvas => {
-            let filled = gradebook::filled(&arguments.gradebook, plan.clone(), &graded, &mut summary)?;
+            let filled = gradebook::filled(&arguments.gradebook, class.plan.clone(), graded, &mut summary)?;
             (scaling.maximum, students) = (Some(filled.maximum), filled.students);
             filled.table
         }
     };
     if let Some(file) = &arguments.feedback {
-        feedback::write(file, (&arguments.out, &plan), &graded, &students, scaling, &mut summary)?;
+        feedback::write(file, &arguments.out, &class, &students, scaling, &mut summary)?;
     }
     Ok((output, summary.to_string()))
 }

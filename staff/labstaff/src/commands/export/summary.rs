@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::Path;
 
+use super::class::Class;
 use super::input::Graded;
 use crate::roster::systems::canvas::is_marked_late;
 use crate::stderr::{folded, shortened};
 use crate::submissions::files::{KIT_FILE, may_be_work};
 use crate::submissions::late_days::Matches;
-use crate::submissions::plan::Plan;
 use crate::submissions::{results, review};
 
 pub(super) const ADVICE: &str = "To enter these, pass --names FILE, a CSV file with the columns submission and \
@@ -47,22 +47,25 @@ pub(super) struct Summary {
 
 impl Summary {
     /// The lines that apply to every format.
-    pub(super) fn of(plan: &Plan, out: &Path, class: &[Graded]) -> Summary {
-        let reports: Vec<_> = plan.submissions.iter().filter_map(|name| results::read(out, name)).collect();
-        let mut summary = Summary { warnings: results::warnings(out, plan, &reports), ..Summary::default() };
+    pub(super) fn of(class: &Class, out: &Path, exported: &[Graded]) -> Summary {
+        let plan = &class.plan;
+        let reports = class.reports_by_name();
+        let mut summary =
+            Summary { warnings: results::warnings(out, plan, &class.reports), ..Summary::default() };
+        summary.warnings.extend_from_slice(&class.notes);
         summary.extend(Topic::Note, plan.notice().map(String::from));
         // An earlier release may have applied a table that is now considered unclear.
         let Matches { handed_in, unused, by_id, .. } =
-            plan.late.of(&plan.authors()).unwrap_or_else(|doubt| {
+            plan.decisions.late.of(&plan.authors()).unwrap_or_else(|doubt| {
                 summary.add(Topic::Late, doubt.to_string());
                 Default::default()
             });
         summary.extend(Topic::Unused, unused);
         summary.extend(Topic::Note, by_id);
         summary.known_lateness = handed_in.into_keys().collect();
-        for graded in class {
+        for graded in exported {
             let name = &graded.name;
-            if let Some(report) = reports.iter().find(|report| report.name == *name) {
+            if let Some(report) = reports.get(&**name) {
                 summary.reviews.extend(review::notes(plan, out, name, report));
             }
             match graded.score() {

@@ -15,54 +15,17 @@ use crate::submissions::plan::{EVERYTHING, Shard};
 pub(crate) const HELP: &str = "\
 Grade every submission in a folder.
 
-Each folder in DIR is a submission, named after the folder. So is each archive, NAME.tar.gz (as created by \
-`cargo lab submit`) or NAME.zip, and each set of files that a course system exports for one student. Every zip, tar or \
-gzip file is opened, whatever its name. The grader takes
-  labraft/src/raft.rs and labraft/src/raft/**/*.rs
-  labkv/src/server.rs and labkv/src/server/**/*.rs
-  labkv/src/client.rs and labkv/src/client/**/*.rs
-  labkv/src/lock.rs and labkv/src/lock/**/*.rs
-  the same for shards, replica, remote, controller and shard_client in labshard/src
-from these paths in a copy of the kit. If the tests need a module that is missing or still a skeleton, it is taken from \
-elsewhere in the submission, even if renamed, as in `raft (1).rs`. If different versions of it remain, such as an \
-archive and a loose file, the submission is skipped and they are listed. Missing modules \
-come from this kit. Everything else is ignored: other files, links, and files larger than 1 \
-MiB. The results list the ignored files, except unmodified parts of the kit.
+Name the stages that are due, and one results folder for each assignment:
+  cargo lab grade ../submissions 2a 2b --out ../results --metadata late.csv
 
-The files are overlaid on a copy of this kit and built, and each test runs in its own process. For each submission, the \
-results are NAME.json, NAME.txt with all failure reports, and the feedback page NAME/index.html with diagrams of failing \
-runs. grades.json and the page class.html summarize the class, for the staff. The notes flag lines that reach outside the graded code, such as one that includes \
-another file. A submission gets no points if it does not compile, has nothing to grade, keeps state outside \
-its servers (for example in a static), or includes code from elsewhere; its results show where and why. If only \
-a later lab is at fault, the earlier labs are still graded. The compiler may use 300 s of CPU time per crate \
-(or LAB_COMPILER_SECONDS) and 4 GiB of memory. Tests with scripted peers use the kit's message types, so they \
-do not apply to a server that defines its own; such a submission is scored on the other tests only, and its note \
-says so.
+A submission is a folder, an archive, or one student's files in a course system's download. Its modules are built in \
+a copy of this kit, which on Linux is a sandbox. The reference then runs each test that anyone has failed, on all graded \
+seeds, and a warning says if it fails too.
 
-A test that passes also runs on hidden seeds, which students cannot try beforehand. They are derived from a secret that \
-is generated when grading starts and stored in secret.txt. The results list all seeds, so students can replay them afterwards.
+Afterwards, open class.html in the results folder. `cargo lab collect` corrects grades, and `cargo lab export` fills in \
+a gradebook. Repeat the command to resume it, or to grade only what has changed.
 
-The reference then runs on each seed that a submission has failed. If it fails too, a warning says how to waive the \
-test. No grade changes unless you do so.
-
-On Linux, submissions are built and run in a sandbox: they see the compiler and one copy of the kit, but no other files, no \
-network and no other processes. The sandbox uses bubblewrap (the program bwrap) and the kernel's Landlock. Landlock also \
-prevents submissions from forging their verdicts. If one of the two is missing, the other is still used, and the table warns \
-about the remaining risk.
-
-Once three tests of a stage have hung or exited, its remaining tests are skipped and score no points.
-
-The results folder has a list of the files that were written there. Any other file with the name of a result, and any \
-result that you have edited, is renamed to NAME.bak instead of being replaced. Changed grades are listed by student. The \
-results of submissions that were replaced or removed move to the subfolder .earlier-results.
-
-Rerunning the same command resumes an earlier run, however it ended. A submission is regraded if its graded files, \
-the options or the kit have changed; the book, and tables or logs in the kit's top folder, do not count. Late days \
-are kept until you supply another --metadata file, and changing the late penalty does not trigger regrading. Use one \
-results folder for each assignment: late days never carry over to other tests.
-
-With --raft reference, lab 2 is not graded, and a submission's own Raft is ignored: lab 3, and lab 4 if it is required, \
-run on the reference Raft. With --kv reference, only lab 4 is graded, on the reference for labs 2 and 3.
+For the rest, see \"Grading\" in handouts/src/instructors-reference.md.
 
 Exit codes: 0 all submissions graded, regardless of their scores; 2 usage error; 3 the kit itself failed; 4 \
 interrupted.";
@@ -131,6 +94,10 @@ impl GradeArguments {
         words.extend(self.raft.or(self.kv).map(|_| self.code().suffix.trim().to_owned()));
         words.extend(self.disabled_layers().iter().map(|layer| format!("--without {layer}")));
         words.join(" ")
+    }
+
+    pub(super) fn is_sharded(&self) -> bool {
+        self.shard.is_some_and(|shard| shard != Shard::WHOLE)
     }
 
     /// The names of the layers in `--without`, in a fixed order.

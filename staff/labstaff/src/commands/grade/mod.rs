@@ -3,10 +3,12 @@
 //! A problem with one submission is recorded in its result, and the others are still graded.
 
 mod args;
+mod current;
 mod eta;
+mod start;
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use lab::Error;
@@ -19,9 +21,10 @@ use laboutput::internal::quoted;
 use labrelease::student_kit::version;
 use labworktree::{WorkTree, read_kit};
 
+use self::current::Current;
 use self::eta::Eta;
 use crate::roster::systems;
-use crate::stderr::{confirm, folded, near, say, shortened};
+use crate::stderr::{near, say};
 use crate::submissions::answers::Answers;
 use crate::submissions::build_doubt::BuildDoubt;
 use crate::submissions::control::{self, Control, Scope};
@@ -30,11 +33,11 @@ use crate::submissions::grader::{Grader, Grading};
 use crate::submissions::hidden_seeds::Secret;
 use crate::submissions::outcome::SubmissionOutcome;
 use crate::submissions::overview::Book;
-use crate::submissions::plan::{Assignment, Former, Plan, Shard};
+use crate::submissions::plan::{Assignment, Plan, Shard};
 use crate::submissions::report::{Provenance, Report};
-use crate::submissions::scoring::Scoring;
+use crate::submissions::result_file::ResultFile;
 use crate::submissions::submission::Submission;
-use crate::submissions::{changes, discover, hidden_tests, kit_hash, late_days, ownership, results};
+use crate::submissions::{discover, hidden_tests, kit_hash, ownership, results, scoring};
 
 pub(crate) use self::args::{GradeArguments, HELP};
 
@@ -53,7 +56,7 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
     let tree = WorkTree::of(kit, &class.left_out)?;
     let mut grader = Grader::new(catalog, tree, class.tests.clone(), code, plan, secret, &arguments.without);
     match class.grade(&mut grader)? {
-        Some(reports) => results::print(catalog, out.path(), &reports, plan, arguments.json),
+        Some((plan, reports)) => results::print(catalog, out.path(), &reports, &plan, arguments.json),
         None => Ok(()),
     }
 }
@@ -79,10 +82,10 @@ pub(super) struct Class<'a> {
     /// The results folder.
     out: Folder,
     submissions: Submissions,
+    /// The plan of this run. Grades are computed from the folder's [`Current`] one.
     plan: Plan,
     /// The submission that `--only` selects.
     only: Option<String>,
-    scoring: Scoring,
     provenance: Provenance,
 }
 
@@ -124,25 +127,9 @@ impl<'a> Class<'a> {
             ..Plan::default()
         };
         let only = arguments.only.as_deref().map(|only| plan.find_submission(only)).transpose()?;
-        let earlier = Plan::read(&out)?;
-        if let Some(earlier) = &earlier {
-            check_reuse(earlier, &plan, arguments)?;
-            only.iter().try_for_each(|only| confirm_outdating(&out, earlier, &plan, only))?;
-            // `--only` keeps the other results, which have no hashes in an older folder.
-            plan.assignment.take_if(|_| only.is_some() && earlier.assignment.is_none());
-            plan.former = former_grades(&out, earlier, &plan);
-            (plan.weights, plan.adjustments) =
-                (earlier.weights.for_tests(&tests), earlier.adjustments.clone());
-            plan.adjusted_work = earlier.adjusted_work.clone();
-        }
-        let earlier = earlier.map(|plan| plan.late);
-        plan.late = late_days::late_days(arguments.metadata.as_deref(), earlier.as_ref(), &plan.authors())?;
-        let scoring = Scoring::of(&plan, Some(catalog.policy))?;
         let inputs = [Some(&*folder), secret, arguments.metadata.as_deref()];
         ownership::check_inputs(&out, &plan, inputs.into_iter().flatten())?;
-        let out = ownership::open(&out)?;
-        results::prepare(&out, fresh && secret.is_none())?;
-        plan.write(&out)?;
+        let out = start::start(&out, &mut plan, arguments, only.as_deref(), catalog.policy)?;
         let hidden = hidden_tests::among(kit, &tests);
         let provenance = Provenance { ran_on: ran_on(catalog, arguments.code(), &tests), ..provenance };
         Ok(Class {
@@ -156,13 +143,12 @@ impl<'a> Class<'a> {
             submissions,
             plan,
             only,
-            scoring,
             provenance,
         })
     }
 
-    /// Grades this run's share of the class. If that completes it, writes the summary and returns all reports.
-    pub(super) fn grade(&self, grader: &mut impl Grading) -> Result<Option<Vec<Report>>, Error> {
+    /// Grades this run's share of the class. If that completes it, writes the summary and returns its plan and reports.
+    pub(super) fn grade(&self, grader: &mut impl Grading) -> Result<Option<(Plan, Vec<Report>)>, Error> {
         let Class { out, plan, .. } = self;
         let shard = self.arguments.shard.unwrap_or(Shard::WHOLE);
         let is_mine = |(place, name): &(usize, &String)| match &self.only {
@@ -171,7 +157,10 @@ impl<'a> Class<'a> {
         };
         let mine: Vec<_> = plan.submissions.iter().enumerate().filter(is_mine).collect();
         let mut pace = Eta::new(mine.len());
-        mine.into_iter().try_for_each(|(_, name)| self.grade_one(grader, name, &mut pace))?;
+        let mut current = Current::read(out.path())?;
+        for (_, name) in mine {
+            self.grade_one(grader, name, &mut current, &mut pace)?;
+        }
         pace.end();
         self.run_control(grader, shard).map_err(|error| pace.ended(error, out.path()))?;
         if shard != Shard::WHOLE {
@@ -182,21 +171,18 @@ impl<'a> Class<'a> {
             ));
             return Ok(None);
         }
-        let mut reports = match results::read_all(out.path(), plan) {
+        let _lock = current.lock(out.path())?;
+        let mut plan = current.plan;
+        let unscored = match results::read_all(out.path(), &plan, |_, file| file.unscored()) {
             Err(missing) if self.only.is_some() => {
                 say(&missing.to_string());
                 return Ok(None);
             }
             reports => reports?,
         };
-        results::conclude(
-            out,
-            plan,
-            &self.scoring,
-            &Book::open(self.catalog, Some(self.kit.root())),
-            &mut reports,
-        )?;
-        Ok(Some(reports))
+        let reports = scoring::grade_all(&plan, &unscored)?;
+        results::conclude(out, &mut plan, &Book::open(self.catalog, Some(self.kit.root())), &reports)?;
+        Ok(Some((plan, reports)))
     }
 
     /// Checks a shard's failures against the reference.
@@ -224,32 +210,34 @@ impl<'a> Class<'a> {
     }
 
     /// Grades a submission, unless an earlier run graded the same files.
-    fn grade_one(&self, grader: &mut impl Grading, name: &str, pace: &mut Eta) -> Result<(), Error> {
+    fn grade_one(
+        &self,
+        grader: &mut impl Grading,
+        name: &str,
+        current: &mut Current,
+        pace: &mut Eta,
+    ) -> Result<(), Error> {
         let Class { catalog, out, plan, .. } = self;
         let needed = self.arguments.code().needed_modules(catalog, &self.tests);
         let read = Submission::read(self.kit, &self.submissions[name], &needed);
         let input = plan.assignment.as_ref().map(|tests| tests.hash(read.as_ref().ok())).unwrap_or_default();
         // These two change the feedback, but no points, so shards may differ in them.
         let hash = grader.hash(&format!("{input} {} {:?}", self.arguments.pages, self.hidden));
-        let mut before = results::read(out.path(), name);
-        if let Some(report) = before.as_mut().filter(|_| !self.arguments.fresh && self.only.is_none())
-            && (&report.graded_as, &report.input) == (&hash, &input)
-            && report.is_final()
+        if !self.arguments.fresh
+            && self.only.is_none()
             && let Ok(submission) = &read
         {
-            pace.find();
-            return results::amend(
-                out,
-                plan,
-                name,
-                report,
-                |report| {
-                    report.annotate(submission);
-                    self.scoring.apply(name, report)
-                },
-                &say,
-            )
-            .map(drop);
+            let _lock = current.lock(out.path())?;
+            if let Some(file) = ResultFile::read(out.path(), name)
+                && (&file.shown.graded_as, &file.shown.input) == (&hash, &input)
+                && file.shown.is_final()
+            {
+                pace.find();
+                let mut report = current.scoring.grade(name, &file.unscored())?;
+                report.annotate(submission);
+                results::tell_change(&current.plan, name, &file.shown.grade(), &report);
+                return results::update(out, name, file, &report).map(drop);
+            }
         }
         let (mut report, outcome) = match read {
             Ok(submission) => {
@@ -269,9 +257,18 @@ impl<'a> Class<'a> {
             }
         };
         (report.graded_as, report.input, report.provenance) = (hash, input, self.provenance.clone());
-        self.scoring.apply(name, &mut report)?;
-        results::write(out, plan, name, &report, &outcome, self.arguments.pages, &self.hidden)?;
-        pace.step(&report);
+        let _lock = current.lock(out.path())?;
+        let scored = current.scoring.grade(name, &report)?;
+        results::write(
+            out,
+            &current.plan,
+            name,
+            (&report, &scored),
+            &outcome,
+            self.arguments.pages,
+            &self.hidden,
+        )?;
+        pace.step(&scored);
         Ok(())
     }
 }
@@ -306,6 +303,7 @@ fn assignment(
     let mut assignment = Assignment {
         folder: arguments.submissions.display().to_string(),
         tests: tests.iter().map(|test| test.id.clone()).collect(),
+        points: tests.iter().map(|test| (test.id.clone(), test.points)).collect(),
         tests_hash: bytes_hash(settings.to_string().as_bytes()),
         ..Assignment::default()
     };
@@ -324,73 +322,4 @@ fn assignment(
         }
     }
     assignment
-}
-
-/// The stored grades that cannot be compared with a result of the same name.
-fn former_grades(out: &Path, earlier: &Plan, plan: &Plan) -> Vec<Former> {
-    let summarized = results::summarized(out);
-    let stored = |name: &str| results::read(out, name).map(|report| report.grade());
-    let mut former =
-        changes::former(earlier, plan, |name| stored(name).or_else(|| summarized.get(name).cloned()));
-    former.extend(changes::lost(plan, &summarized, |name| stored(name).is_some()));
-    former
-}
-
-/// Checks that `plan` may replace the `earlier` one in a results folder.
-fn check_reuse(earlier: &Plan, plan: &Plan, arguments: &GradeArguments) -> Result<(), Error> {
-    let (before, asked) = (&earlier.asked, &plan.asked);
-    let refuse = |why: String| Err(Error::Usage(folded(&why)));
-    let has_changed = !before.is_empty() && before != asked;
-    if has_changed && arguments.only.is_some() {
-        return refuse(format!(
-            "--only must use the same tests and options as the other submissions: `{before}`"
-        ));
-    }
-    if !earlier.has_tests_of(plan) && !earlier.late.is_empty() && arguments.metadata.is_none() {
-        return refuse(format!(
-            "the results folder has late days for other tests:\n  {before}\nFor another assignment, name a new folder \
-             with --out.\nTo replace these results, pass --metadata again."
-        ));
-    }
-    if !(earlier.has_stages_of(plan) || (earlier.adjustments.is_empty() && earlier.weights.is_empty())) {
-        return refuse(format!(
-            "the results folder has weights or adjustments for other stages:\n  {before}\nName a new folder with --out."
-        ));
-    }
-    if has_changed && !arguments.fresh {
-        say(&folded(&format!("the results in this folder were for `{before}`; this run is for `{asked}`")));
-    }
-    Ok(())
-}
-
-/// Asks before regrading `only` makes other results stop counting. Without a terminal, warns instead.
-fn confirm_outdating(out: &Path, earlier: &Plan, plan: &Plan, only: &str) -> Result<(), Error> {
-    let Some((old, new)) = earlier.assignment.as_ref().zip(plan.assignment.as_ref()) else { return Ok(()) };
-    let is_outdated = |name: &&String| {
-        let result = results::read(out, name);
-        *name != only
-            && !changes::is_replaced_by(earlier, name, plan, only)
-            && result.is_some_and(|it| {
-                earlier.accepts(name, &it.input)
-                    && !(plan.submissions.contains(name) && plan.accepts(name, &it.input))
-            })
-    };
-    let outdated = Vec::from_iter(earlier.submissions.iter().filter(is_outdated));
-    if outdated.is_empty() {
-        return Ok(());
-    }
-    let cause = match &earlier.commit {
-        _ if old.tests_hash == new.tests_hash => "their files have changed or gone".into(),
-        Some(commit) => format!("the kit has changed since they were graded, at commit {commit}"),
-        None => "the kit has changed since they were graded".into(),
-    };
-    let text = folded(&format!(
-        "warning: the results of {} will no longer count, because {cause}.\n\
-         Undo the change and repeat this command, or grade the class again without --only.",
-        shortened(&outdated)
-    ));
-    if !confirm(&text)? {
-        say(&text);
-    }
-    Ok(())
 }

@@ -38,7 +38,7 @@ const WRITE: [(&str, &str, Writes); 16] = [
     ("collect out", "collect", Writes::AfterWork),
     ("draw out", "draw @run.lab --out", Writes::File("figure.svg")),
     ("export feedback", "export csv @results --feedback", Writes::File("feedback.zip")),
-    ("grade out", "grade @class 2a --out", Writes::Folder(&["class.json"])),
+    ("grade out", "grade @class 2a --out", Writes::Folder(&["class.json", "class-decisions.json"])),
     ("quiz out", "quiz --sheets @class/ann --out", Writes::Folder(&[])),
     ("release place", "release", Writes::NewFolder),
     ("release place", "release", Writes::File("kit.zip")),

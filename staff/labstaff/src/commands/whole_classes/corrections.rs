@@ -10,21 +10,21 @@ use crate::submissions::corrections::weights::describe_effect;
 use crate::submissions::plan::Plan;
 
 /// They are worth 1, 3 and 3 points.
-const TESTS: &str = "2a::vote_table 2a::initial_election 2a::re_election";
+pub(super) const TESTS: &str = "2a::vote_table 2a::initial_election 2a::re_election";
 
 /// Ada passes every test, and Bo all but the last.
-fn course() -> Course {
+pub(super) fn course() -> Course {
     let course = Course::new();
     course.hand_in(&[("alphaada_101_9001_raft.rs", b"7"), ("betabo_102_9002_raft.rs", b"4")]);
     course
 }
 
-fn grades(course: &Course, options: &str) -> Vec<String> {
+pub(super) fn grades(course: &Course, options: &str) -> Vec<String> {
     course.collect_with(options).unwrap().iter().map(|report| report.out_of()).collect()
 }
 
 /// All results, except the list of files, which only grows.
-fn files(course: &Course) -> BTreeMap<String, String> {
+pub(super) fn files(course: &Course) -> BTreeMap<String, String> {
     let paths = below(&course.path("out")).into_iter().map(|entry| entry.unwrap().into_path());
     let paths = paths.filter(|path| path.extension().is_some());
     paths.map(|path| (path.display().to_string(), fs::read_to_string(path).unwrap())).collect()
@@ -207,7 +207,7 @@ fn a_new_table_names_the_rows_that_it_removes() {
     let old = plan_with("name,adjustment,reason\nAda Alpha,-1,style\nBo Beta,2,appeal\n");
     let new = plan_with("reason,name,adjustment\nstyle,Ada Alpha,-1\n,Bo Beta,\n");
     assert_eq!(
-        new.adjustments.changes(&old.adjustments, &new.authors()),
+        new.decisions.adjustments.changes(&old.decisions.adjustments, &new.authors()),
         [
             "removed: line 3 of the earlier adjustments: Bo Beta,2,appeal",
             "note: 1 row of the adjustments only names a student"

@@ -1,11 +1,11 @@
 //! Runs the commands in a temporary folder, with a grader that compiles nothing.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::{Args, Command};
 use lab::Error;
 use lab::students::catalog;
-use labgrading::{Class, SeedRange, Test};
+use labgrading::{Catalog, Class, SeedRange, Test, files_under};
 use labworktree::Overlay;
 use tempfile::TempDir;
 
@@ -14,29 +14,41 @@ use crate::roster::csv::Table;
 use crate::submissions::control::{Request, Run, Verdict};
 use crate::submissions::grader::Grading;
 use crate::submissions::outcome::{Status, SubmissionOutcome};
-use crate::submissions::plan::Plan;
 use crate::submissions::report::Report;
 use crate::submissions::samples::{self, Files, RAFT};
 use crate::submissions::submission::Submission;
 
 /// A folder with the submissions in `class`, the results in `out`, and `gradebook.csv`.
-pub(super) struct Course(TempDir);
+pub(super) struct Course {
+    folder: TempDir,
+    pub(super) catalog: Catalog,
+}
 
 impl Course {
     pub(super) fn new() -> Course {
-        Course(tempfile::tempdir().unwrap())
+        Course { folder: tempfile::tempdir().unwrap(), catalog: catalog().unwrap().clone() }
     }
 
     pub(super) fn path(&self, name: &str) -> PathBuf {
-        self.0.path().join(name)
+        self.folder.path().join(name)
     }
 
     pub(super) fn write(&self, name: &str, text: &str) {
-        samples::write(self.0.path(), &[(name, text.as_bytes())]);
+        samples::write(self.folder.path(), &[(name, text.as_bytes())]);
     }
 
     pub(super) fn hand_in(&self, files: Files) {
         samples::write(&self.path("class"), files);
+    }
+
+    /// Like `cp -r FROM/* out`.
+    pub(super) fn copy_results(&self, from: &Path) {
+        for file in files_under(from).unwrap() {
+            let name = file.strip_prefix(from).unwrap();
+            if !name.to_string_lossy().starts_with('.') {
+                lab::os::disk::write(&self.path("out").join(name), std::fs::read(&file).unwrap()).unwrap();
+            }
+        }
     }
 
     /// Parses a command line, in which `@` marks a path in the folder, and `+` is a space within an argument.
@@ -55,10 +67,21 @@ impl Course {
 
     /// Like [`Course::grade`], but is interrupted after `limit` submissions.
     pub(super) fn grade_until(&self, limit: usize, options: &str) -> Result<usize, Error> {
-        let (kit, arguments) = (samples::kit(), self.parse(&format!("@class --out @out {options}")));
+        self.grade_with(limit, &format!("--out @out {options}"), &mut || {})
+    }
+
+    /// Grades into the folder that `options` name, and calls `meanwhile` while each submission runs.
+    pub(super) fn grade_with(
+        &self,
+        limit: usize,
+        options: &str,
+        meanwhile: &mut dyn FnMut(),
+    ) -> Result<usize, Error> {
+        let kit = samples::kit();
+        let arguments = self.parse(&format!("@class {options}"));
         let class =
-            grade::Class::open(catalog()?, &kit, &arguments, Default::default(), |_| Ok(String::new()))?;
-        let mut grader = FakeGrader { tests: &class.tests, left: limit, course: self };
+            grade::Class::open(&self.catalog, &kit, &arguments, Default::default(), |_| Ok(String::new()))?;
+        let mut grader = FakeGrader { tests: &class.tests, left: limit, course: self, meanwhile };
         class.grade(&mut grader)?;
         Ok(limit - grader.left)
     }
@@ -69,8 +92,7 @@ impl Course {
     }
 
     pub(super) fn collect_with(&self, options: &str) -> Result<Vec<Report>, Error> {
-        let mut plan = Plan::read(&self.path("out"))?.unwrap();
-        collect::combine(catalog()?, &mut plan, &self.parse(&format!("@out {options}")))
+        Ok(collect::combine(&self.catalog, &self.parse(&format!("@out {options}")))?.1)
     }
 
     /// Returns the output, and the summary with its lines unwrapped.
@@ -94,6 +116,7 @@ struct FakeGrader<'a> {
     /// The number of submissions until it is interrupted.
     left: usize,
     course: &'a Course,
+    meanwhile: &'a mut dyn FnMut(),
 }
 
 impl Grading for FakeGrader<'_> {
@@ -126,8 +149,9 @@ impl Grading for FakeGrader<'_> {
 
     fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Report, SubmissionOutcome), Error> {
         self.left = self.left.checked_sub(1).ok_or(Error::Interrupted(String::new()))?;
+        (self.meanwhile)();
         let outcome = SubmissionOutcome::NothingToGrade;
-        let mut report = Report::of(catalog()?, self.tests, name, submission, &outcome);
+        let mut report = Report::of(&self.course.catalog, self.tests, name, submission, &outcome);
         if !submission.files.is_empty() {
             report.status = Status::Graded;
             let raft = submission.files.iter().find(|file| file.path == RAFT);

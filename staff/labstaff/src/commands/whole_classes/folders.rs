@@ -8,15 +8,21 @@ use super::course::Course;
 use crate::submissions::samples;
 
 /// The files that describe a whole class.
-const OF_CLASS: [&str; 5] =
-    ["class-1.control", "class-projector.html", "class.html", "class.json", "grades.json"];
+const OF_CLASS: [&str; 6] = [
+    "class-1.control",
+    "class-decisions.json",
+    "class-projector.html",
+    "class.html",
+    "class.json",
+    "grades.json",
+];
 
-/// The paths of the files in the results folder, without the kit's list.
+/// The paths of the files in the results folder, without the kit's list and lock.
 fn files(course: &Course) -> Vec<String> {
     let out = course.path("out");
     let name = |file: &Path| file.strip_prefix(&out).unwrap().to_string_lossy().replace('\\', "/");
     let mut names = Vec::from_iter(labgrading::files_under(&out).unwrap().iter().map(|file| name(file)));
-    names.retain(|name| name != ".raftlab-files");
+    names.retain(|name| !name.starts_with(".raftlab-"));
     names.sort();
     names
 }

@@ -5,9 +5,11 @@
 mod cases;
 mod corrections;
 mod course;
+mod decisions;
 mod feedback;
 mod folders;
 mod matching;
 mod random;
 mod reuse;
 mod review;
+mod term;

@@ -13,7 +13,7 @@ use crate::roster::matcher::Roster;
 use crate::roster::names::{is_number, letters, plain};
 use crate::roster::rows;
 use crate::stderr::{folded, say};
-use crate::submissions::late_days::{rows_of, whole};
+use crate::submissions::late_days::{rows_of, submissions_of, whole};
 use crate::submissions::report::Report;
 
 const TABLE: &str = "the adjustments";
@@ -46,7 +46,7 @@ struct Matches {
 
 /// A row that changes a grade.
 pub(super) struct AppliedRow<'a> {
-    pub(super) content: Vec<String>,
+    pub(super) content: rows::Content,
     pub(super) quote: String,
     pub(super) report: &'a Report,
 }
@@ -62,6 +62,7 @@ struct Parsed {
     adjustments: BTreeMap<usize, ByRow>,
     /// The student in each row without an adjustment.
     blank: BTreeMap<usize, usize>,
+    unused_columns: Vec<String>,
 }
 
 impl Adjustments {
@@ -75,20 +76,26 @@ impl Adjustments {
             |why: String| Error::Usage(folded(&format!("{}: {why}.\nNothing was changed.", file.display())));
         let table = Table::read(file)?;
         table.guess().iter().for_each(|guess| say(&folded(&format!("{}: {guess}", file.display()))));
-        let rows = table.by_line();
-        let matches = match_rows(&rows, authors).map_err(refusal)?;
+        let new = Adjustments(table.by_line());
+        let heading = parse(&new.0).map_err(refusal)?.heading;
+        rows::check_comments(&new.0, heading, &new.contents(&[])).map_err(refusal)?;
+        let matches = match_rows(&new.0, authors).map_err(refusal)?;
         matches.check_reasons().map_err(refusal)?;
         match &matches.unused(reports)[..] {
             [] if table.rows.len() == 1 => Ok(Adjustments::default()),
-            [] => Ok(Adjustments(rows)),
+            [] => Ok(new),
             unused => Err(refusal(unused.join(";\n"))),
         }
     }
 
     /// What to say when this table replaces an `earlier` one.
     pub(crate) fn changes(&self, earlier: &Adjustments, authors: &[Author]) -> Vec<String> {
-        let mut lines =
-            rows::removed("the earlier adjustments", &earlier.0, &earlier.contents(), &self.contents());
+        let mut lines = rows::removed(
+            "the earlier adjustments",
+            &earlier.0,
+            &earlier.contents(authors),
+            &self.contents(authors),
+        );
         lines.extend(rows::only_names(TABLE, match_rows(&self.0, authors).unwrap_or_default().only_names));
         lines
     }
@@ -121,13 +128,20 @@ impl Adjustments {
             .collect())
     }
 
-    pub(super) fn contents(&self) -> rows::Contents {
-        let parsed = parse(&self.0).unwrap_or_default();
+    pub(super) fn contents(&self, authors: &[Author]) -> rows::Contents {
+        let Ok(parsed) = parse(&self.0) else { return rows::Contents::new() };
+        let submissions = submissions_of(&parsed.people, authors);
         let mut contents = rows::Contents::new();
         for (first, adjustments) in parsed.adjustments {
             for (row, adjustment) in adjustments {
-                let mut content = rows::student(&parsed.people, first, &self.0[first]);
-                content.extend([adjustment.points.to_string(), adjustment.reason]);
+                let values = [adjustment.points.to_string(), adjustment.reason];
+                let content = rows::Content::of(
+                    &parsed.people,
+                    first,
+                    &self.0[first],
+                    submissions.get(&first),
+                    &values,
+                );
                 contents.insert(row, content);
             }
         }
@@ -136,7 +150,7 @@ impl Adjustments {
 
     pub(super) fn applied<'a>(&self, authors: &[Author], reports: &'a [Report]) -> Vec<AppliedRow<'a>> {
         let found = match_rows(&self.0, authors).unwrap_or_default().found;
-        let contents = self.contents();
+        let contents = self.contents(authors);
         let mut applied = Vec::new();
         for report in reports.iter().filter(|report| report.has_score()) {
             let Some((_, adjustments)) = found.get(&report.name) else { continue };
@@ -158,6 +172,9 @@ impl Adjustments {
         let matches = match_rows(&self.0, authors).unwrap_or_default();
         let lines = matches.unused(reports).into_iter().chain(limited);
         let mut warnings: Vec<String> = lines.map(|line| folded(&format!("adjustment: {line}"))).collect();
+        for column in parse(&self.0).unwrap_or_default().unused_columns {
+            warnings.push(folded(&format!("unused: {column}; every row applies, whatever it has there")));
+        }
         warnings.extend(matches.unread.iter().map(|row| folded(&format!("unused: {row}"))));
         if !matches.unread.is_empty() {
             warnings.push(folded(
@@ -200,7 +217,7 @@ impl Matches {
 }
 
 fn match_rows(rows: &[Vec<String>], authors: &[Author]) -> Result<Matches, String> {
-    let Parsed { heading, people, adjustments, blank } = parse(rows)?;
+    let Parsed { heading, people, adjustments, blank, .. } = parse(rows)?;
     let mut known = BTreeSet::new();
     let mut unmatched = BTreeSet::from_iter(adjustments.keys().copied());
     let (mut matches, mut seen) = (Matches::default(), BTreeMap::new());
@@ -298,11 +315,12 @@ fn parse(rows: &[Vec<String>]) -> Result<Parsed, String> {
     }
     let people =
         Roster::read(titles, first_rows.values().map(|&row| (row, &rows[row])), None).unwrap_or_default();
+    let unused_columns = rows::unused_columns(TABLE, titles, &everyone, &[points, reason]);
     let named = BTreeSet::from_iter(people.rows());
     let nameless = adjustments.iter().find(|(student, _)| !named.contains(student));
     match nameless.and_then(|(_, own)| own.keys().next()) {
         Some(row) => Err(format!("line {}: it names no student", row + 1)),
-        None => Ok(Parsed { heading, people, adjustments, blank }),
+        None => Ok(Parsed { heading, people, adjustments, blank, unused_columns }),
     }
 }
 

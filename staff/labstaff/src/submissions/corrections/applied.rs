@@ -1,4 +1,4 @@
-//! The corrections as one result stores them.
+//! The corrections as one result shows them.
 
 use labgrading::Class;
 use serde::{Deserialize, Serialize};
@@ -11,21 +11,21 @@ pub(crate) struct Adjustment {
     pub(in crate::submissions) reason: String,
 }
 
-/// A weight in one result, with what is needed to undo it.
+/// A weight in one result.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(in crate::submissions) struct Reweighted {
     pub(in crate::submissions) test: String,
     pub(in crate::submissions) from: u32,
     pub(in crate::submissions) to: u32,
     /// The points that the submission had earned out of `from`.
-    pub(super) earned: u32,
+    pub(in crate::submissions) earned: u32,
     /// True if everyone gets the points.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(in crate::submissions) is_full: bool,
 }
 
 impl Reweighted {
-    fn is_waiver(&self) -> bool {
+    pub(super) fn is_waiver(&self) -> bool {
         self.to == 0 || self.is_full
     }
 }

@@ -1,6 +1,6 @@
-//! The work that each adjustment was entered for. If that changes, the adjustment still applies, but needs a review.
+//! What each adjustment was entered for. If that changes, the adjustment still applies, but needs a review.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use labgrading::bytes_hash;
 use serde::{Deserialize, Serialize};
@@ -8,18 +8,26 @@ use serde_json::json;
 
 use super::adjustments::Adjustments;
 use crate::roster::authors::Author;
-use crate::stderr::folded;
-use crate::submissions::report::Report;
+use crate::stderr::{folded, shortened};
+use crate::submissions::report::{Report, penalty};
 
-/// A row from a release that did not record its basis has none.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(transparent)]
 pub(crate) struct Bases(Vec<Basis>);
 
-#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+/// Older releases recorded only the work, or nothing.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 struct Basis {
-    /// The content of the adjustment's row. An edited row is a new one.
+    /// The content of the adjustment's row. One with other points or another reason is a new one.
     row: Vec<String>,
+    #[serde(flatten)]
+    work: Option<Work>,
+    #[serde(flatten)]
+    terms: Option<Terms>,
+}
+
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+struct Work {
     /// Hashes of the graded files, and of the failed tests.
     files: String,
     failures: String,
@@ -27,8 +35,16 @@ struct Basis {
     points: u32,
 }
 
-impl Basis {
-    fn of(row: &[String], report: &Report) -> Basis {
+/// The other decisions that can return lost points to a student.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+struct Terms {
+    /// The waived tests in which the submission had lost points.
+    waived: BTreeSet<String>,
+    percent_off: u32,
+}
+
+impl Work {
+    fn of(report: &Report) -> Work {
         let files: Vec<_> = report.files.iter().map(|file| (&file.path, &file.hash)).collect();
         let mut failures = Vec::new();
         let mut points = 0;
@@ -39,12 +55,60 @@ impl Basis {
                 failures.push((&test.id, test.share));
             }
         }
-        Basis {
-            row: row.into(),
+        Work {
             files: bytes_hash(json!(files).to_string().as_bytes()),
             failures: bytes_hash(json!(failures).to_string().as_bytes()),
             points,
         }
+    }
+
+    fn change(&self, report: &Report) -> Option<String> {
+        let now = Work::of(report);
+        // Other points for the same failures come from new weights in the catalogue.
+        let change = if now.files != self.files {
+            "has other files"
+        } else if now.points != self.points && now.failures != self.failures {
+            "fails other tests"
+        } else {
+            return None;
+        };
+        Some(format!(
+            "{change} than when it was adjusted. Its tests gave {} points then, and give {} now",
+            self.points, now.points
+        ))
+    }
+}
+
+impl Terms {
+    fn of(report: &Report) -> Terms {
+        let mut waived = BTreeSet::new();
+        for weight in &report.corrections.weights {
+            let is_judged = report.test(&weight.test).is_none_or(|score| score.is_judged());
+            if weight.is_waiver() && is_judged && weight.earned < weight.from {
+                waived.insert(weight.test.clone());
+            }
+        }
+        Terms { waived, percent_off: report.percent_off }
+    }
+
+    fn gain(&self, report: &Report) -> Option<String> {
+        let now = Terms::of(report);
+        let mut gains = Vec::new();
+        let waived: Vec<&String> = now.waived.difference(&self.waived).collect();
+        if !waived.is_empty() {
+            gains.push(format!("the waiver of {}", shortened(&waived)));
+        }
+        let earned = report.earned()?;
+        if penalty(earned, now.percent_off) < penalty(earned, self.percent_off) {
+            gains.push(format!("a penalty of {} % instead of {} %", now.percent_off, self.percent_off));
+        }
+        if gains.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "gains from {}, which its adjustment may already make up for",
+            gains.join(", and from ")
+        ))
     }
 }
 
@@ -53,48 +117,80 @@ impl Bases {
         self.0.is_empty()
     }
 
-    /// Records the current work for each row that `table` adds to the `earlier` one.
-    pub(crate) fn update(
-        &mut self,
+    fn by_row(&self) -> BTreeMap<&Vec<String>, &Basis> {
+        self.0.iter().map(|basis| (&basis.row, basis)).collect()
+    }
+
+    /// The bases for a `table` that replaces the `earlier` one. A new row is based on `reports`.
+    pub(crate) fn for_table(
+        &self,
         earlier: &Adjustments,
         table: &Adjustments,
         authors: &[Author],
         reports: &[Report],
-    ) {
-        let old: BTreeSet<Vec<String>> = earlier.contents().into_values().collect();
-        let new: BTreeSet<Vec<String>> = table.contents().into_values().collect();
-        self.0.retain(|basis| new.contains(&basis.row));
-        for row in table.applied(authors, reports) {
-            if !old.contains(&row.content) {
-                self.0.push(Basis::of(&row.content, row.report));
+    ) -> Bases {
+        let stored = self.by_row();
+        let old = earlier.contents(authors);
+        let mut known = BTreeMap::new();
+        for content in old.values() {
+            if let Some(&basis) = stored.get(&content.cells) {
+                known.extend(content.keys().map(|key| (key, basis)));
             }
         }
+        let mut bases = Vec::new();
+        for row in table.applied(authors, reports) {
+            let cells = row.content.cells.clone();
+            bases.push(match row.content.keys().find_map(|key| known.get(key)) {
+                Some(&basis) => Basis { row: cells, ..basis.clone() },
+                None => {
+                    Basis { row: cells, work: Some(Work::of(row.report)), terms: Some(Terms::of(row.report)) }
+                }
+            });
+        }
+        Bases(bases)
     }
 
-    /// A warning about each adjustment whose work has changed.
+    /// Gives the rows from an older release the terms of their `stored` reports, so that a later change is noticed.
+    pub(in crate::submissions) fn complete(
+        &mut self,
+        table: &Adjustments,
+        authors: &[Author],
+        stored: impl Fn(&str) -> Option<Report>,
+    ) {
+        let adjusted = table.of(authors).unwrap_or_default();
+        let reports: Vec<Report> = adjusted.keys().filter_map(|name| stored(name)).collect();
+        let mut bases: BTreeMap<_, _> = self.0.drain(..).map(|basis| (basis.row.clone(), basis)).collect();
+        for row in table.applied(authors, &reports) {
+            let cells = row.content.cells;
+            let basis = bases.entry(cells.clone()).or_insert(Basis { row: cells, ..Basis::default() });
+            basis.terms.get_or_insert_with(|| Terms::of(row.report));
+        }
+        self.0 = bases.into_values().collect();
+    }
+
+    /// A warning about each adjustment whose basis has changed.
     pub(in crate::submissions) fn reviews(
         &self,
         table: &Adjustments,
         authors: &[Author],
         reports: &[Report],
     ) -> Vec<String> {
+        let stored = self.by_row();
         let mut reviews = Vec::new();
         for row in table.applied(authors, reports) {
-            let Some(then) = self.0.iter().find(|basis| basis.row == row.content) else { continue };
-            let now = Basis::of(&row.content, row.report);
-            // Other points for the same failures come from new weights in the catalogue.
-            let change = if now.files != then.files {
-                "has other files"
-            } else if now.points != then.points && now.failures != then.failures {
-                "fails other tests"
-            } else {
-                continue;
-            };
-            reviews.push(folded(&format!(
-                "review: {} {change} than when it was adjusted. Its tests gave {} points then, and give {} now. The adjustment \
-                 still applies:\n{}\nRemove that row, or edit its points or its reason, and pass the table again.",
-                row.report.name, then.points, now.points, row.quote
-            )));
+            let Some(then) = stored.get(&row.content.cells) else { continue };
+            let mut changes = Vec::new();
+            changes.extend(then.work.as_ref().and_then(|work| work.change(row.report)));
+            changes.extend(then.terms.as_ref().and_then(|terms| terms.gain(row.report)));
+            if !changes.is_empty() {
+                reviews.push(folded(&format!(
+                    "review: {} {}. The adjustment still applies:\n{}\nRemove that row, or edit its points or its \
+                     reason, and pass the table again.",
+                    row.report.name,
+                    changes.join(". It "),
+                    row.quote
+                )));
+            }
         }
         reviews
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use lab::Error;
-use labgrading::{Catalog, Class, Credit, Test};
+use labgrading::{Catalog, Class, Credit};
 use serde::{Deserialize, Serialize};
 
 use super::POINTS_MAX;
@@ -76,19 +76,22 @@ impl Weights {
         weights.join(", ")
     }
 
-    /// The weights that apply to a new run of `tests`.
-    pub(crate) fn for_tests(&self, tests: &[&Test]) -> Weights {
-        let weight = |test: &&Test| {
-            Some((test.id.clone(), Weight { original: test.points, ..*self.0.get(&test.id)? }))
-        };
-        Weights(tests.iter().filter_map(weight).collect())
+    /// The weights of the tests that have these `points` in the catalogue.
+    pub(in crate::submissions) fn for_tests(&self, points: &BTreeMap<String, u32>) -> Weights {
+        let mut weights = BTreeMap::new();
+        for (test, weight) in &self.0 {
+            if let Some(&original) = points.get(test) {
+                weights.insert(test.clone(), Weight { original, ..*weight });
+            }
+        }
+        Weights(weights)
     }
 
-    /// Sets some weights for the class with these `reports`, and keeps the others.
+    /// Sets some weights for the class with these unscored `reports`, and keeps the others.
     ///
     /// # Errors
     ///
-    /// If a test is unknown or named twice, or if a grade cannot be computed exactly.
+    /// If a test is unknown or named twice.
     pub(crate) fn set(
         &mut self,
         arguments: &[WeightArgument],
@@ -112,14 +115,11 @@ impl Weights {
             };
             self.0.insert(test.clone(), weight);
         }
-        reports.iter().try_for_each(|report| self.apply(&mut report.clone()))
+        Ok(())
     }
 
-    /// Replaces the weights in a report. Its grade must be recomputed afterwards.
+    /// Applies the weights to an unscored report. Its grade must be computed afterwards.
     pub(in crate::submissions) fn apply(&self, report: &mut Report) -> Result<(), Error> {
-        for Reweighted { test, from, to, earned, .. } in std::mem::take(&mut report.corrections.weights) {
-            rescore(report, &test, (to, from), earned);
-        }
         let is_partial = report.policy.is_some_and(|policy| policy.credit == Credit::ShareOfSeeds)
             || report.tests.iter().any(|score| score.class.is_some() && score.points > Some(0));
         for (test, &Weight { points, original, is_full }) in &self.0 {
@@ -129,6 +129,14 @@ impl Weights {
             let to = if is_full { from } else { points };
             if from == to && !is_full {
                 continue;
+            }
+            if is_full && report.has_score() && report.test(test).is_none() {
+                return Err(Error::Usage(folded(&format!(
+                    "cannot give {} the points of {test}: an earlier release did not record the tests of a lab that was \
+                     not built. Grade the class again, or run `cargo lab collect` with `--weight {test}=0` or `=default`; \
+                     nothing was changed",
+                    report.name
+                ))));
             }
             let points = if is_full && report.has_score() {
                 Some(to)
@@ -161,13 +169,11 @@ fn original_points(test: &str, catalog: &Catalog, reports: &[Report]) -> Result<
     let scores = Vec::from_iter(reports.iter().filter_map(|report| Some((report, report.test(test)?))));
     let judged = scores.iter().find(|(_, score)| score.is_judged());
     let (report, score) = judged.or(scores.first()).ok_or_else(|| no_such_test(test, catalog, reports))?;
-    // An interrupted run may have left a weight in the result.
-    let change = |id: &str| report.corrections.weights.iter().find(|change| change.test == id);
-    if score.is_judged() || change(test).is_some() {
-        return Ok(change(test).map_or(score.max_points, |change| change.from));
+    if score.is_judged() {
+        return Ok(score.max_points);
     }
     // Only the sum of the unjudged tests is recorded. It shows whether the catalogue still has their points.
-    let points = |id: &str| change(id).map(|change| change.to).or(catalog.test(id).map(|test| test.points));
+    let points = |id: &str| catalog.test(id).map(|test| test.points);
     let unjudged = report.tests.iter().filter(|score| !score.is_judged());
     let sum: Option<u32> = unjudged.map(|score| points(&score.id)).sum();
     points(test)
@@ -224,7 +230,7 @@ fn credit(score: &Score, weight: u32, is_partial: bool) -> Option<u32> {
 
 /// Changes the maximum and the points of a test, and all sums. Earlier releases recorded only the sums of a lab that
 /// was not built.
-fn rescore(report: &mut Report, test: &str, (from, to): (u32, u32), points: u32) {
+pub(in crate::submissions) fn rescore(report: &mut Report, test: &str, (from, to): (u32, u32), points: u32) {
     let replace = |sum: &mut u32, old: u32, new: u32| *sum = (*sum + new).saturating_sub(old);
     if report.test(test).is_some_and(|score| !score.is_judged()) {
         return replace(&mut report.not_judged.points, from, to);

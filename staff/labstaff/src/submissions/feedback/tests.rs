@@ -11,6 +11,7 @@ use crate::submissions::corrections::Adjustment;
 use crate::submissions::corrections::weights::Weights;
 use crate::submissions::late_days::HandedIn;
 use crate::submissions::samples::{kit_file, result_with};
+use crate::submissions::verdicts::Verdicts;
 
 fn failed(id: &str, rule: &str, seed: u64) -> Value {
     json!({
@@ -79,11 +80,12 @@ fn random_result(random: &mut impl Rng) -> (Value, Weights, Value) {
 }
 
 #[test]
-fn weights_give_the_points_of_a_regrade_and_can_be_undone() {
+fn weights_give_the_points_of_a_regrade_and_a_released_result_gives_its_verdicts() {
     for seed in 0..500 {
         let (before, weights, after) = random_result(&mut Xoshiro256PlusPlus::seed_from_u64(seed));
         let mut report = Report::deserialize(&before).unwrap();
         for (weights, expected) in [(weights, after), (Weights::default(), before)] {
+            report = Verdicts::of(&report).in_report(&report);
             weights.apply(&mut report).unwrap();
             report.adjust(Vec::new());
             let mut expected = Report::deserialize(expected).unwrap();
