@@ -4,10 +4,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use super::internal::HiddenCode;
-use super::marks::omitted_lines;
 use super::modules::{Reference, Source, submodule_folder};
-use super::untracked::has_name;
+use super::untracked::HiddenCode;
 use super::{CATALOG, Files, Untracked};
 
 /// Removes them from `files`, the student versions of `originals`, and lists them in `findings`.
@@ -54,25 +52,18 @@ pub(super) fn remove(root: &Path, files: &mut Files, originals: &Files, findings
         let targets = source.references(&files[&source.path], &exists).into_iter().filter_map(|it| it.target);
         released.extend(targets.filter(|target| hidden.remove(&target.path)));
     }
-    for (path, released) in sources() {
-        if hidden.contains(path) || originals[path] != *released {
-            findings.hidden_code.extend(hidden_code(path, &originals[path], hidden.contains(path)));
-        }
-    }
     files.retain(|path, _| !hidden.contains(path));
     findings.hidden = Vec::from_iter(hidden);
     findings.unresolved.sort();
 }
 
-/// The marked lines of a file, or all of them if it `is_hidden` itself.
-fn hidden_code(path: &str, content: &[u8], is_hidden: bool) -> Vec<HiddenCode> {
-    let text = String::from_utf8_lossy(content);
-    let mut lines = if is_hidden { (1..).zip(text.lines()).collect() } else { omitted_lines(&text) };
-    lines.retain(|(_, text)| !text.trim_start().starts_with("//"));
-    lines
-        .into_iter()
-        .map(|(line, text)| HiddenCode { path: path.into(), line, text: text.trim().into() })
-        .collect()
+/// True if `text` contains `name`, other than as a part of a longer name. On macOS and Windows, the case may differ.
+fn has_name(text: &str, name: &str) -> bool {
+    let text = text.to_lowercase();
+    let continues = |letter: char| letter.is_alphanumeric() || "_-".contains(letter);
+    text.match_indices(&name.to_lowercase()).any(|(at, found)| {
+        !text[..at].ends_with(continues) && !text[at + found.len()..].starts_with(continues)
+    })
 }
 
 /// True for a file that Cargo, the tools or the book need, whichever code includes it.

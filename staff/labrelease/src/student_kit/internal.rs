@@ -1,31 +1,26 @@
 //! What `cargo lab release` needs to know about hidden code. These items may change in any release.
 
-use super::untracked::{Untracked, has_name};
+pub use super::originals::HIDDEN;
+use super::requested::Requested;
+pub use super::untracked::HiddenCode;
+use super::untracked::Untracked;
 
-/// A piece of code that students do not get.
-#[derive(Debug)]
-pub struct HiddenCode {
-    /// Its file.
-    pub path: String,
-    /// Its line in that file.
-    pub line: usize,
-    /// The code.
-    pub text: String,
+/// Each file that has marked regions, with their number.
+pub fn marked_regions(found: &Untracked) -> &[(String, usize)] {
+    &found.marked_regions
 }
 
-impl HiddenCode {
-    /// True if the code contains `name`, other than as a part of a longer name.
-    pub fn names(&self, name: &str) -> bool {
-        has_name(&self.text, name)
-    }
+/// The released lines that need hidden code, each after its file's path.
+pub fn dangling_code(found: &Untracked) -> &[String] {
+    &found.dangling_code
 }
 
-/// Every line of Rust that students do not get, except for comments.
-pub fn hidden_code(found: &Untracked) -> &[HiddenCode] {
-    &found.hidden_code
+/// True if an entry of any kind in the allow list names the file at `path`.
+pub fn is_published(requested: &Requested, path: &str) -> bool {
+    requested.names(path)
 }
 
-/// The modules and includes in that code whose files were not found.
+/// The modules and includes in hidden code whose files were not found.
 pub fn unresolved_code(found: &Untracked) -> &[HiddenCode] {
     &found.unresolved_code
 }

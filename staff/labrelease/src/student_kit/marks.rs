@@ -50,18 +50,9 @@ pub(super) fn without_omitted(text: &str) -> Result<String, String> {
     Ok(kept.concat())
 }
 
-/// The lines of the marked regions in `text`, with their numbers.
-pub(super) fn omitted_lines(text: &str) -> Vec<(usize, &str)> {
-    let mut lines = Vec::new();
-    let mut is_omitted = false;
-    for (number, line) in (1..).zip(text.lines()) {
-        match mark(line) {
-            Some(marker) => is_omitted = marker == BEGIN,
-            None if is_omitted => lines.push((number, line)),
-            None => {}
-        }
-    }
-    lines
+/// The number of marked regions in `text`.
+pub(super) fn count_regions(text: &str) -> usize {
+    text.lines().filter(|line| mark(line) == Some(BEGIN)).count()
 }
 
 /// Checks that everything in `text` that looks like a marker takes effect.

@@ -3,6 +3,7 @@
 //!
 //! The build script of `raftlab` includes this module, so it uses only std, `syn` and `toml_edit`.
 
+mod dangling;
 mod harness_library;
 mod hidden_modules;
 #[doc(hidden)]
@@ -98,6 +99,10 @@ fn assemble(root: &Path, course_files: Option<&str>) -> Result<(Files, Untracked
     let mut files = convert(&originals)?;
     let mut untracked = untracked::remove(root, &mut files);
     hidden_modules::remove(root, &mut files, &originals, &mut untracked);
+    untracked.dangling_code = dangling::find(&files, &originals);
+    for (path, _) in files.iter().filter(|(path, content)| originals[*path] != **content) {
+        untracked.marked_regions.push((path.clone(), marks::count_regions(&ascii_text(&originals[path]))));
+    }
     let catalog = ascii_text(files.get(CATALOG).ok_or(format!("{CATALOG} is missing"))?);
     for package in
         parts.iter().filter(|part| !PARTS.iter().chain(&TOOLCHAIN_FILES).any(|other| other == part))

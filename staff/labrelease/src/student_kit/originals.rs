@@ -13,6 +13,9 @@ pub type Files = BTreeMap<String, Vec<u8>>;
 /// kit.
 pub const COURSE_FILES: &str = "for-students";
 
+/// The folder for a course's hidden tests, with their helpers and data. Like all of `staff`, it is never released.
+pub const HIDDEN: &str = "staff/hidden";
+
 /// Never read: the book's staff-only content, and the built book.
 const LEFT_OUT: &[&str] = &[
     "handouts/book",

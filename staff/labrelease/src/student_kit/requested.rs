@@ -1,7 +1,7 @@
 //! The exceptions to a release's checks.
 //!
 //! An entry `reviewed CHECKSUM PATH # remark` covers one finding, as long as its content is unchanged. An entry that is
-//! only a path covers whatever is there.
+//! only a path covers whatever is there. An entry `publish PATH` covers no finding: it only says that the file is not hidden.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -17,6 +17,7 @@ pub const ALLOWED: &str = "staff/release-allow.txt";
 pub struct Requested {
     paths: Vec<String>,
     reviewed: Vec<(String, u64)>,
+    published: Vec<String>,
 }
 
 impl Requested {
@@ -46,9 +47,14 @@ impl Requested {
         let mut requested = Requested::default();
         let lines = list.trim_start_matches(['\u{feff}', '\u{fffd}']).lines().map(str::trim);
         for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
-            match reviewed(line) {
-                Some(entry) => requested.reviewed.push(entry),
-                None => requested.paths.push(path(line)),
+            if let Some(("publish", file)) = line.split_once(char::is_whitespace) {
+                // The `#` may begin a remark, or be a part of the name.
+                requested.published.push(path(file));
+                requested.published.extend(file.rsplit_once(" # ").map(|(file, _)| path(file)));
+            } else if let Some(entry) = reviewed(line) {
+                requested.reviewed.push(entry);
+            } else {
+                requested.paths.push(path(line));
             }
         }
         requested
@@ -61,8 +67,14 @@ impl Requested {
 
     /// True if `path`, or a folder or an archive that contains it, was asked for.
     pub fn covers(&self, path: &str) -> bool {
-        let mut rests = self.paths.iter().filter_map(|requested| path.strip_prefix(requested));
-        rests.any(|rest| rest.is_empty() || rest.starts_with('/'))
+        self.paths.iter().any(|requested| is_within(path, requested))
+    }
+
+    /// True if an entry names `path`, a folder that contains it, or a file in that archive.
+    pub(super) fn names(&self, path: &str) -> bool {
+        let mut entries =
+            self.paths.iter().chain(&self.published).chain(self.reviewed.iter().map(|(file, _)| file));
+        entries.any(|entry| is_within(path, entry) || is_within(entry, path))
     }
 
     /// True if the content with this [`checksum`] has been reviewed in the file at `path`.
@@ -74,6 +86,10 @@ impl Requested {
     pub fn entry(path: &str, checksum: u64, remark: &str) -> String {
         format!("reviewed {checksum:016x} {path} # {remark}")
     }
+}
+
+fn is_within(path: &str, outer: &str) -> bool {
+    path.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 /// The FNV-1a hash of `content`, whatever its line endings. Courses store it, so it must never change.

@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::Files;
-use super::internal::HiddenCode;
 use super::modules::Source;
 use super::version::git;
 
@@ -28,16 +27,19 @@ pub struct Untracked {
     /// The modules and includes in omitted code whose files were not found, each after its location.
     pub unresolved: Vec<String>,
     pub(super) unresolved_code: Vec<HiddenCode>,
-    pub(super) hidden_code: Vec<HiddenCode>,
+    pub(super) dangling_code: Vec<String>,
+    pub(super) marked_regions: Vec<(String, usize)>,
 }
 
-/// True if `text` contains `name`, other than as a part of a longer name. On macOS and Windows, the case may differ.
-pub(super) fn has_name(text: &str, name: &str) -> bool {
-    let text = text.to_lowercase();
-    let continues = |letter: char| letter.is_alphanumeric() || "_-".contains(letter);
-    text.match_indices(&name.to_lowercase()).any(|(at, found)| {
-        !text[..at].ends_with(continues) && !text[at + found.len()..].starts_with(continues)
-    })
+/// A piece of code that students do not get.
+#[derive(Debug)]
+pub struct HiddenCode {
+    /// Its file.
+    pub path: String,
+    /// Its line in that file.
+    pub line: usize,
+    /// The code.
+    pub text: String,
 }
 
 /// Removes the untracked files that are not meant for students.

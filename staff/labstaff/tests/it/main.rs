@@ -5,6 +5,7 @@ mod book;
 mod cli;
 #[path = "../../../../tools/laboutput/tests/support/mod.rs"]
 mod foreign;
+mod hidden;
 mod imports;
 mod pasting;
 mod released;

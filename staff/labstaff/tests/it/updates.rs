@@ -24,10 +24,11 @@ pub(crate) fn expect(folder: &Path, arguments: &[&str], exit: i32, words: &str) 
 /// scanning. `answers.rs` releases the whole kit.
 pub(crate) fn small_kit() -> tempfile::TempDir {
     const BULK: [&str; 7] = ["docs", "experiments", "handouts", "labrpc", "staff", "tests/harness", "tools"];
-    const NEEDED: [&str; 9] = [
+    const NEEDED: [&str; 10] = [
         "handouts/src/0-setup.md",
         "handouts/src/SUMMARY.md",
         "handouts/src/roadmap.md",
+        "labrpc/src/lib.rs",
         "staff/answers",
         "staff/labrelease/src/student_kit/texts",
         "staff/release-allow.txt",
@@ -51,7 +52,7 @@ pub(crate) fn small_kit() -> tempfile::TempDir {
     copy
 }
 
-fn git(folder: &Path, arguments: &str) {
+pub(crate) fn git(folder: &Path, arguments: &str) {
     let settings = "-c user.name=CI -c user.email=ci@example.com -c commit.gpgsign=false -c gc.auto=0 -c \
          maintenance.auto=false";
     let status = Command::new("git")
@@ -61,8 +62,19 @@ fn git(folder: &Path, arguments: &str) {
     assert!(status.expect("Git runs").success());
 }
 
+/// Adds the lines that a refusal offers to the allow list.
+pub(crate) fn review(staffs: &Path, refusal: &str) {
+    let is_entry = |line: &&str| line.starts_with("  reviewed ") || line.starts_with("  publish ");
+    let entries: String = refusal.split_inclusive('\n').filter(is_entry).collect();
+    append(staffs, "staff/release-allow.txt", &entries);
+}
+
+pub(crate) fn append(staffs: &Path, file: &str, text: &str) {
+    hand_in(staffs, "", &[(file, &(read(&staffs.join(file)) + text))]);
+}
+
 /// Makes a folder a Git repository that tracks all its files.
-fn track_all(folder: &Path) {
+pub(crate) fn track_all(folder: &Path) {
     git(folder, "init --quiet");
     git(folder, "-c core.compression=0 add --all");
 }
@@ -218,6 +230,7 @@ fn an_update_leaves_out_stray_solutions_and_names_what_it_adds() {
     let number = catalog.lines().position(|other| other == line).expect("it is there") + 1;
     expect(staffs, &update, 3, &format!("tests/catalog.toml, line {number}: this marker has no effect"));
     hide("release: omit begin", "release: omit end");
+    review(staffs, &expect(staffs, &update, 2, "publish rust-toolchain.toml"));
     expect(staffs, &update, 0, "hidden from students:\n  2a::many_elections\n");
 }
 
@@ -315,6 +328,10 @@ fn a_courses_files_reach_students_and_the_release_accounts_for_the_others() {
     );
     track_all(staffs);
     git(staffs, "update-index --chmod=+x for-students/scripts/check.sh");
+    review(
+        staffs,
+        &expect(staffs, &["release", path(&archive), "--as-it-is"], 2, "publish handouts/src/key.pdf"),
+    );
     let output = expect(staffs, &["release", path(&archive), "--as-it-is"], 0, "");
     for part in [
         "  for-students/scripts/check.sh\n  handouts/src/key.pdf\nStudents do not get",
@@ -352,71 +369,4 @@ fn a_write_up_survives_an_update_which_saves_its_new_version() {
     );
     let output = expect(&old, &["submit"], 0, "DESIGN.md is not in the archive");
     assert_eq!(output.matches("is not in the archive").count(), 1, "{output}");
-}
-
-#[test]
-fn hidden_code_with_an_unknown_file_stops_a_release() {
-    let (staffs, folder) = (small_kit(), tempfile::tempdir().expect("a folder can be created"));
-    hand_in(
-        staffs.path(),
-        "tests",
-        &[("exam.rs", "// release: omit begin\ninclude!(env!(\"EXAM\"));\n// release: omit end\n")],
-    );
-    let refusal = expect(staffs.path(), &["release", path(folder.path())], 2, "tests/exam.rs:2");
-    assert!(!refusal.contains("--as-it-is"), "{refusal}");
-    expect(staffs.path(), &["release", path(&folder.path().join("a")), "--as-it-is"], 0, "tests/exam.rs:2");
-    review(staffs.path(), &refusal);
-    expect(staffs.path(), &["release", path(&folder.path().join("b"))], 0, "");
-}
-
-/// Adds the exceptions that a refusal offers to the allow list.
-fn review(staffs: &Path, refusal: &str) {
-    let file = staffs.join("staff/release-allow.txt");
-    let entries: Vec<&str> = refusal.lines().filter(|line| line.starts_with("  reviewed ")).collect();
-    fs::write(&file, read(&file) + &entries.join("\n")).expect("it can be written");
-}
-
-#[test]
-fn an_added_file_that_hidden_code_names_stops_a_release_whatever_the_layout() {
-    let staffs = small_kit();
-    let staffs = staffs.path();
-    let folder = tempfile::tempdir().expect("a folder can be created");
-    let release = ["release", path(folder.path())];
-    for command in
-        ["init", "add --all", "-c user.name=A -c user.email=a@example.org commit --message upstream"]
-    {
-        let output = std::process::Command::new("git").args(command.split(' ')).current_dir(staffs).output();
-        assert!(output.expect("Git is installed").status.success(), "{command}");
-    }
-    let load = "macro_rules! load { ($file:expr) => { include_str!($file) }; }";
-    let declare = "macro_rules! declare { ($name:ident) => { mod $name; }; }";
-    let platforms =
-        r#"#[cfg_attr(unix, path = "one.rs")] #[cfg_attr(not(unix), path = "two.rs")] mod either;"#;
-    let layouts: [(&str, &str, &str, &[&str]); 6] = [
-        ("a.rs", load, r#"const A: &str = load!("secret.txt");"#, &["secret.txt"]),
-        ("b.rs", declare, "declare!(quiz);", &["quiz/mod.rs"]),
-        ("c.rs", "#!/usr/bin/env run\nmod a;", "mod finals;", &["finals.rs"]),
-        ("d.rs", "", "mod part;", &["part.rs", "d/part.rs"]),
-        ("e.rs", "", platforms, &["one.rs", "two.rs"]),
-        ("f/lib.rs", "", "mod inner;", &["f/lib/inner.rs"]),
-    ];
-    for (file, released, hidden, secrets) in layouts {
-        let code = format!("{released}\n// release: omit begin\n{hidden}\n// release: omit end\n");
-        hand_in(staffs, "tests", &[(file, &code)]);
-        for secret in secrets {
-            hand_in(staffs, "tests", &[(secret, "// Secret.\n")]);
-        }
-    }
-    let refusal = expect(staffs, &release, 2, "tests/a.rs:3 names tests/secret.txt");
-    review(staffs, &refusal);
-    expect(staffs, &release, 0, "");
-    for secret in layouts.iter().flat_map(|layout| layout.3) {
-        let is_released = folder.path().join("tests").join(secret).exists();
-        assert_eq!(is_released, refusal.contains(&format!("names tests/{secret}")), "{secret}: {refusal}");
-    }
-
-    // Without Git, nothing says which files the course has added.
-    fs::rename(staffs.join(".git"), folder.path().join("history")).expect("it can be moved");
-    hand_in(staffs, "tests", &[("secret.txt", "Changed since its review.")]);
-    expect(staffs, &["release", path(&folder.path().join("again"))], 2, "names tests/secret.txt");
 }

@@ -1,115 +1,74 @@
 //! A course's own files, and the lists of what it has changed in the kit.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
 use std::path::Path;
+use std::process::Command;
 
 use lab::kit::executables;
 use lab::students::is_graded;
 use labrelease::Files;
-use labrelease::student_kit::version::git;
-use labrelease::student_kit::{self, ALLOWED, COURSE_FILES};
+use labrelease::student_kit::{self, COURSE_FILES};
+
+use super::listed::{is_for_maintainers, is_released_by_raftlab};
 
 /// The files at the top of a student kit that a course may replace, or extend. No grade depends on them.
 const REPLACEABLE: [&str; 6] = ["README.md", ".ignore", "AGENTS.md", ".gitignore", ".github", ".vscode"];
-
-/// The entries of the staff's top folder that no student kit has, or has in another version.
-const STAFF_ONLY: [&str; 7] =
-    [".ci", ".github", ".gitignore", "ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "docs"];
 
 /// What Git knows about the staff's kit. Outside a repository, it is empty.
 pub(super) struct Repository<'a> {
     root: &'a Path,
     /// The tracked files, and whether each is executable.
     tracked: BTreeMap<String, bool>,
-    upstream: Option<Upstream>,
 }
 
-/// The version of the kit on which the course builds.
-struct Upstream {
-    name: String,
-    commit: String,
-    paths: BTreeSet<String>,
-}
-
-impl Upstream {
-    fn find(root: &Path) -> Option<Upstream> {
-        let of_remote = |name: &str| Some((name.to_owned(), git(root, &["merge-base", "HEAD", name])?));
-        let imported =
-            || Some(("the first commit".into(), git(root, &["rev-list", "--max-parents=0", "-1", "HEAD"])?));
-        let remotes = ["upstream", "upstream/main", "origin", "origin/main"];
-        let (name, commit) = remotes.into_iter().find_map(of_remote).or_else(imported)?;
-        let paths = git(root, &["ls-tree", "-rz", "--name-only", &commit])?;
-        let paths = BTreeSet::from_iter(paths.split('\0').map(String::from));
-        paths.contains(ALLOWED).then_some(Upstream { name, commit, paths })
+/// The output of a Git command; empty without Git or a repository.
+fn git(root: &Path, arguments: &[&str]) -> Result<String, String> {
+    let output = match Command::new("git").current_dir(root).env("LC_ALL", "C").args(arguments).output() {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(String::new()),
+        output => output.map_err(|error| format!("cannot run Git: {error}"))?,
+    };
+    let errors = String::from_utf8_lossy(&output.stderr);
+    // Git has one exit code for all errors, and says this of a damaged repository too.
+    let has_no_repository = errors.contains("not a git repository (or any") && !root.join(".git").exists();
+    if output.status.success() || has_no_repository {
+        return Ok(String::from_utf8_lossy(&output.stdout).into());
     }
+    let title = "Git cannot read this kit's repository, so its version and its\nuntracked files are unknown. Git says:";
+    Err(list(title, errors.lines()) + "Repair that until `git status` and `git log` work here.")
 }
 
 impl<'a> Repository<'a> {
-    pub(super) fn open(root: &'a Path) -> Repository<'a> {
-        let index = git(root, &["ls-files", "--stage", "-z"]).unwrap_or_default();
+    /// # Errors
+    ///
+    /// If Git fails, other than for the lack of a repository.
+    pub(super) fn open(root: &'a Path) -> Result<Repository<'a>, String> {
+        let index = git(root, &["ls-files", "--stage", "-z"])?;
+        // The kit's version needs these two.
+        git(root, &["--no-optional-locks", "status", "--porcelain", "--untracked-files=no", "--", "."])?;
+        git(root, &["rev-list", "-1", "--ignore-missing", "HEAD", "--", "."])?;
         let entries = index.split('\0').filter_map(|entry| entry.split_once('\t'));
         let tracked = entries.map(|(fields, path)| (path.to_owned(), fields.starts_with("100755"))).collect();
-        Repository { root, tracked, upstream: Upstream::find(root) }
+        Ok(Repository { root, tracked })
     }
 
     /// Lists the files that the course adds to the kit, and the committed files that students will not get.
     pub(super) fn changes(&self, files: &Files) -> Result<String, String> {
-        let is_added = |path: &str| {
-            top(path) == COURSE_FILES
-                || self
-                    .upstream
-                    .as_ref()
-                    .is_some_and(|upstream| self.tracked.contains_key(path) && !upstream.paths.contains(path))
-        };
         let parts = student_kit::parts(self.root)?;
         let is_left_out = |path: &&String| match top(path) {
             "staff" | COURSE_FILES => false,
-            "README.md" => self.is_edited(path) && !files.contains_key(&format!("{COURSE_FILES}/{path}")),
-            top if STAFF_ONLY.contains(&top) || top == ".vscode" => is_added(path),
+            _ if is_for_maintainers(path) => false,
             _ => path.contains("/.") || !parts.iter().any(|part| Path::new(path).starts_with(part)),
         };
         let left_out = Vec::from_iter(self.tracked.keys().filter(is_left_out));
-        let added = files.keys().filter(|path| is_added(path) && !left_out.contains(path));
-        let since = self.upstream.as_ref().map(|upstream| format!(", compared with {}", upstream.name));
-        Ok(list(&format!("Students get these added files{}:", since.unwrap_or_default()), added)
+        let added = files.keys().filter(|path| !is_released_by_raftlab(path));
+        Ok(list("Students get these added files:", added)
             + &list(
                 &format!(
                     "Students do not get these committed files, unless you put them in {COURSE_FILES}/:"
                 ),
                 &left_out,
             ))
-    }
-
-    /// Says if the list of added files may be incomplete.
-    pub(super) fn caveat(&self) -> Option<&'static str> {
-        (!self.knows_upstream()).then_some(
-            "note: to list all files that your course has added, this command needs raftlab's\n  \
-             repository as a remote: git remote add --fetch upstream UPSTREAM_URL",
-        )
-    }
-
-    /// False if the commit that stands for upstream may already have some of the course's files.
-    pub(super) fn knows_upstream(&self) -> bool {
-        self.upstream.as_ref().is_some_and(|upstream| upstream.name.starts_with("upstream"))
-    }
-
-    /// True for a file, tracked or not, that upstream lacks.
-    pub(super) fn has_added(&self, path: &str) -> bool {
-        self.upstream.as_ref().is_some_and(|upstream| !upstream.paths.contains(path))
-            && self.root.join(path).is_file()
-    }
-
-    /// The lines of upstream's version of a file, without their indentation.
-    pub(super) fn upstream_lines(&self, path: &str) -> BTreeSet<String> {
-        let Some(upstream) = &self.upstream else { return BTreeSet::new() };
-        let text = git(self.root, &["show", &format!("{}:./{path}", upstream.commit)]).unwrap_or_default();
-        text.lines().map(|line| line.trim().to_owned()).collect()
-    }
-
-    fn is_edited(&self, path: &str) -> bool {
-        let difference =
-            |upstream: &Upstream| git(self.root, &["diff", "--name-only", &upstream.commit, "--", path]);
-        self.upstream.as_ref().and_then(difference).is_some()
     }
 
     /// Moves the course's files to the top of the kit, and records which files are executable.

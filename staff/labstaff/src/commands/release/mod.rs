@@ -5,6 +5,7 @@ mod book;
 mod contents;
 mod course;
 mod hidden_files;
+mod listed;
 mod prebuilt;
 mod prerequisites;
 mod solutions;
@@ -24,7 +25,7 @@ use lab::terminal::progress::Progress;
 use lab::{Error, terminal};
 use labgrading::{Catalog, Lab};
 use lablauncher::code::SOLUTION;
-use labrelease::student_kit::{self, CATALOG, COURSE_FILES, Requested, version};
+use labrelease::student_kit::{self, CATALOG, COURSE_FILES, Requested, Untracked, version};
 use labrelease::{Files, tasks};
 
 use self::contents::Contents;
@@ -37,44 +38,19 @@ use crate::zip::zip;
 pub(super) const HELP: &str = "\
 Write a student kit into a new folder, or into an archive if the name ends in .tar.gz, .tgz or .zip.
 
-The kit contains everything that students work with and nothing that belongs to the staff: no reference, no \
-bugs, variants or steps, no release command, and no history. It has its own README and its own file list.
+For a course, and then for an update in mid-term:
+  cargo lab release ../student-kit --course \"CS 451, spring 2027\"
+  cargo lab release ../student-kit --update
+For self-study:
+  cargo lab release ../my-kit --with-answers
 
-An archive contains the kit in a folder named `raftlab`. Archives are reproducible: the same kit gives the same bytes.
+The kit has no reference, staff tools, hidden tests or history. The files in the folder for-students, such as a \
+syllabus, go to its top. Commit first: the kit's version is the time of your last commit.
 
-With --with-reference-raft, the reference Raft replaces the skeleton, for courses that start at \
-lab 3. Lab 2 is still graded, and passes.
+Nothing is written if students might get an answer, grades or a hidden test's file. The refusal says what to do. \
+Otherwise, read the list of what your course adds and hides before you publish the kit.
 
-With --with-reference-kv, the reference for lab 3 is also included, for courses that start at lab 4. In such a kit, \
-stages 4A to 4C are required. Grade its submissions with --kv reference.
-
---start-at LAB does the same for any lab in the catalogue: the kit includes the reference for the labs that LAB builds \
-on. If all stages of LAB are optional, they become required in this kit.
-
-With --with-answers, the kit includes a model solution of all stages for self-study, which `cargo lab answer` shows \
-task by task. An update keeps it. A course's kit cannot have it. Such a folder also gets the libraries \
-that this clone has compiled, which shortens its first run.
-
-A kit records its course (--course) and its version, which is the time of your last commit. `cargo lab update` refuses \
-a kit that is older or belongs to another course. To publish an update into the folder that students clone, repeat the \
-command with --update. If that would add a solution, the command asks first. Without a terminal, or with --force, it \
-proceeds, and ends with a warning and the command that undoes it. An update names the skeletons that it changes, \
-and says how students should take it.
-
-The files in the folder for-students, such as a syllabus, go to the top of the kit. Each release lists the files that \
-your course adds, the committed files that students do not get, and the stages whose `todo!`s are gone.
-
-Nothing is written if a file of the kit contains an answer that you have not asked for, even in a comment or an \
-archive. To release such code, for example a test double, review it, and copy the line that the refusal \
-prints to staff/release-allow.txt. That line covers only this code.
-
-Untracked backups, and untracked Rust files that a lab does not compile, are left out. Every other untracked file \
-is named, and so is every committed backup.
-
-Nothing is written if the catalogue lists a test that has no function, if the kit would contain the function of a \
-hidden test, if hidden code has a module or an include that cannot be resolved, or if something looks like a marker \
-but has no effect. The hidden tests are listed. A warning names each page that mentions a test which the kit lacks, and each \
-stage that is left out although a required stage builds on it.";
+For the rest, see \"Before the course\" in handouts/src/instructors-reference.md.";
 
 #[derive(Args, Debug)]
 pub(crate) struct ReleaseArguments {
@@ -90,8 +66,8 @@ pub(crate) struct ReleaseArguments {
     /// Include the reference for the labs that LAB builds on, for a course that starts at LAB.
     #[arg(long, value_name = "LAB", conflicts_with_all = ["with_reference_raft", "with_reference_kv"])]
     start_at: Option<String>,
-    /// Release the students' files as they are in this kit, even if they have answers, or if students may
-    /// get files of hidden code. Each case is named.
+    /// Release the students' files as they are in this kit, even if they have answers, or if hidden code has an
+    /// unknown file. Each case is named.
     #[arg(long)]
     as_it_is: bool,
     /// Include the answers to all stages, for self-study.
@@ -129,10 +105,9 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
     };
     let model = requested_answers(kit, arguments, &course)?;
     let local = published.as_ref().map(|old| update::local_changes(&place, old)).transpose()?;
-    let repository = Repository::open(kit.root());
+    let repository = Repository::open(kit.root()).map_err(unwritten)?;
     let mut files =
         checked_files(catalog, kit, &repository, start, arguments.as_it_is, local.unwrap_or_default())?;
-    repository.caveat().into_iter().filter(|_| course != Course::Unnamed).for_each(say);
     // They are added after the checks, which therefore cover every other file.
     if let Some(model) = model {
         files = lab::kit::answers::include(files, model);
@@ -235,7 +210,7 @@ fn checked_files(
 ) -> Result<Files, Error> {
     let progress = Progress::new("checking the kit's files");
     let requested = Requested::by_course(kit.root()).map_err(unwritten)?;
-    let skeletons = read_files(kit, repository, &requested, as_it_is, &progress)?;
+    let (skeletons, found) = read_files(kit, &requested, as_it_is, &progress)?;
     let detector = answers::detector(kit, &skeletons)?;
     let mut files = skeletons.clone();
     if let Some(start) = start {
@@ -253,6 +228,9 @@ fn checked_files(
     own.retain(|path, content| !is_graded(path) || skeletons.get(path) == Some(content));
     let mut warnings = check_content(&own, as_it_is).map_err(refusal)?;
     test_functions::check(&released, &files).map_err(refusal)?;
+    if let Some(hidden) = listed::hidden_by(kit.root(), catalog, &released, &found)? {
+        listed::check(&files, &requested, &hidden).map_err(refusal)?;
+    }
     warnings += &book::missing_tests(catalog, &released, &files);
     book::adapt(&released, &mut files);
     book::fall_back_to_english(&mut files, |page| is_translated(kit, page));
@@ -298,7 +276,7 @@ fn catalog_text(files: &Files) -> String {
 fn version_of(kit: &Kit) -> Option<String> {
     let version = version::version(kit.root());
     if version.is_none() {
-        eprintln!("warning: this kit is not in a Git repository, so the student kit has no version");
+        eprintln!("warning: found no Git commit of this kit, so the student kit has no version");
     } else if version::has_uncommitted_changes(kit.root()) {
         eprintln!("warning: uncommitted changes are released under the last commit's version");
     }
@@ -332,28 +310,27 @@ fn unwritten(why: String) -> Error {
 /// Reads the files for students, and names those that may be there by accident.
 fn read_files(
     kit: &Kit,
-    repository: &Repository<'_>,
     requested: &Requested,
     as_it_is: bool,
     progress: &Progress,
-) -> Result<Files, Error> {
+) -> Result<(Files, Untracked), Error> {
     let (files, untracked) = student_kit::files_and_untracked(kit.root()).map_err(unwritten)?;
-    let warning = hidden_files::check(&files, &untracked, repository, requested, as_it_is)
+    let warning = hidden_files::check(&untracked, requested, as_it_is)
         .map_err(|why| Error::Usage(format!("{why}\nnothing was written")))?;
     if !warning.is_empty() {
         progress.make_room(|| say(warning.trim_end()));
     }
     for (title, paths) in [
-        ("left out these untracked backups and uncompiled sources:", untracked.left_out),
-        ("left out these files, which only hidden code uses:", untracked.hidden),
-        ("warning: these files are not in Git, but students will get them:", untracked.included),
-        ("warning: these backups are in Git, so students will get them:", untracked.committed_backups),
+        ("left out these untracked backups and uncompiled sources:", &untracked.left_out),
+        ("left out these files, which only hidden code uses:", &untracked.hidden),
+        ("warning: these files are not in Git, but students will get them:", &untracked.included),
+        ("warning: these backups are in Git, so students will get them:", &untracked.committed_backups),
     ] {
         if !paths.is_empty() {
             progress.make_room(|| say(&format!("{title}\n  {}", paths.join("\n  "))));
         }
     }
-    Ok(files)
+    Ok((files, untracked))
 }
 
 /// Adapts `files` to a course that starts at lab `start`.

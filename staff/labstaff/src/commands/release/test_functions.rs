@@ -60,7 +60,7 @@ pub(super) fn check_hidden(staffs: &Catalog, released: &Catalog, files: &Files) 
     match leaks.is_empty() {
         true => Ok(()),
         false => Err(format!(
-            "students would get the code of hidden tests:{leaks}\nPut each function between the lines\n  \
+            "students would get the code of hidden tests:{leaks}\nMove each function to staff/hidden, and put its `mod` and `use` between\n  \
              // release: omit begin\n  // release: omit end"
         )),
     }
@@ -78,8 +78,12 @@ fn defines_test(text: &str, name: &str) -> bool {
 
 /// The folder of a stage's tests, or its file without the extension.
 fn path_of(stage: &Stage) -> String {
-    let tests = if stage.package == "harness" { "tests".into() } else { format!("{}/tests", stage.package) };
-    format!("{tests}/{}", stage.binary)
+    format!("{}/{}", folder_of(stage), stage.binary)
+}
+
+/// The folder with the tests of a stage's package.
+pub(super) fn folder_of(stage: &Stage) -> String {
+    if stage.package == "harness" { "tests".into() } else { format!("{}/tests", stage.package) }
 }
 
 /// A module of a test binary.
