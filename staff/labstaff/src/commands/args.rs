@@ -136,7 +136,7 @@ pub(crate) enum StaffCommand {
     /// Grade every submission in a folder.
     #[command(long_about = grade::HELP)]
     Grade(GradeArguments),
-    /// Combine the results of a class that was graded in shards.
+    /// Correct the grades of a class, or combine its shards.
     #[command(long_about = collect::HELP)]
     Collect(CollectArguments),
     /// Print results in the format of Gradescope, PrairieLearn, Classroom 50, Canvas, JUnit or a spreadsheet.
@@ -179,6 +179,14 @@ mod tests {
                     assert!(line.chars().count() <= 80, "{name:?} {flag}: {line}");
                 }
             }
+        }
+    }
+
+    #[test]
+    fn the_common_case_of_grade_and_release_fits_one_screen() {
+        for name in ["grade", "release"] {
+            let help = command().try_get_matches_from(["lab", name, "--help"]).unwrap_err().to_string();
+            assert!(help.lines().take(23).any(|line| line.starts_with("Usage")), "{help}");
         }
     }
 
