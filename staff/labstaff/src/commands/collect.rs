@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use clap::Args;
 use lab::Error;
 use lab::kit::Kit;
-use labgrading::Catalog;
+use labgrading::{Catalog, Policy};
 use laboutput::internal::quoted;
 
 use super::sweep;
-use crate::stderr::{folded, near, say};
+use crate::stderr::{folded, near, say, shortened};
 use crate::submissions::corrections::adjustments::Adjustments;
 use crate::submissions::corrections::weights::{WeightArgument, describe_effect};
 use crate::submissions::decisions::policy_note;
@@ -19,7 +19,7 @@ use crate::submissions::overview::Book;
 use crate::submissions::plan::Plan;
 use crate::submissions::report::Report;
 use crate::submissions::scoring::grade_all;
-use crate::submissions::{ownership, records, results};
+use crate::submissions::{changes, ownership, records, results, summarized};
 
 /// The text of `cargo lab collect --help`.
 pub(crate) const HELP: &str = "\
@@ -102,24 +102,33 @@ pub(super) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result
     let mut plan = decide(catalog, &stored, arguments, &unscored)?;
     let reports = grade_all(&plan, &unscored)?;
     let authors = plan.authors();
-    let mut changes = plan.decisions.late.removed_from(&stored.decisions.late, &authors);
+    let summarized = summarized::read(out).unwrap_or_default();
+    let mut notes = plan.decisions.late.removed_from(&stored.decisions.late, &authors);
+    notes.extend(changes::lost_corrections(&summarized, &stored));
+    if !arguments.update_policy {
+        notes.extend(other_policies(&plan, &unscored));
+    }
     if adjustments.is_some() {
         let old = &stored.decisions;
         // A waiver in the same command may pay an appeal twice too. If the stored decisions give no grades, this
         // command repairs them.
-        let before = grade_all(&stored, &unscored);
-        let before = before.as_deref().unwrap_or(&reports);
+        let mut before = grade_all(&stored, &unscored).unwrap_or_else(|_| reports.clone());
+        // An adjustment may also make up for a penalty that this command adds.
+        for (old, new) in before.iter_mut().zip(&reports) {
+            old.percent_off = old.percent_off.max(new.percent_off);
+        }
         let new = &mut plan.decisions;
-        new.adjusted_work = old.adjusted_work.for_table(&old.adjustments, &new.adjustments, &authors, before);
-        changes.extend(new.adjustments.changes(&old.adjustments, &authors).iter().map(|line| folded(line)));
+        new.adjusted_work =
+            old.adjusted_work.for_table(&old.adjustments, &new.adjustments, &authors, &before);
+        notes.extend(new.adjustments.changes(&old.adjustments, &authors).iter().map(|line| folded(line)));
     }
-    changes.extend(policy_note(plan.decisions.policy, catalog.policy, &quoted(near(out))));
-    for line in changes {
+    notes.extend(policy_note(plan.decisions.policy, catalog.policy, &quoted(near(out))));
+    for line in notes {
         say(&line);
     }
     let kit = Kit::find().ok();
     let book = Book::open(catalog, kit.as_ref().map(Kit::root));
-    results::conclude(&ownership::open(out)?, &mut plan, &book, &reports)?;
+    results::conclude(&ownership::open(out)?, &mut plan, &summarized, &book, &reports)?;
     if !weights.is_empty() {
         // The new tables apply to both sides of the comparison, so that it shows only the effect of the weights.
         let mut unweighted = plan.clone();
@@ -129,6 +138,21 @@ pub(super) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result
         }
     }
     Ok((plan, reports))
+}
+
+/// A note if some results were graded under another policy than the plan's, as by a shard with another catalogue.
+fn other_policies(plan: &Plan, reports: &[Report]) -> Option<String> {
+    let policy = plan.decisions.policy?;
+    let differs =
+        |report: &&Report| report.policy.is_some_and(|own| Policy { credit: policy.credit, ..own } != policy);
+    let names: Vec<&String> = reports.iter().filter(differs).map(|report| &report.name).collect();
+    names.first()?;
+    Some(folded(&format!(
+        "note: the results of {} had another late policy. All now get the one in class-decisions.json, with {} % for a late \
+         day. To replace it, edit the catalogue, and pass --update-policy.",
+        shortened(&names),
+        policy.percent_per_late_day
+    )))
 }
 
 /// The `stored` plan, with the decisions that the options make.

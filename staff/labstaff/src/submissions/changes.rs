@@ -18,7 +18,7 @@ use super::summarized::Summarized;
 use crate::roster::authors::{Author, authors};
 use crate::roster::identity::{Submitter, Submitters};
 use crate::roster::systems::canvas;
-use crate::stderr::{near, say};
+use crate::stderr::{folded, near, say};
 
 /// The subfolder for results without a submission. No submission's name starts with a dot.
 pub(super) const SET_ASIDE: &str = ".earlier-results";
@@ -55,6 +55,36 @@ pub(crate) fn lost(plan: &Plan, summarized: &Summarized, is_readable: impl Fn(&s
         Some(Former { submission: name.clone(), submitter, grade: summarized.get(name)?.grade() })
     };
     lost.filter_map(former).collect()
+}
+
+/// A warning that lists the corrections which the last summary shows, but the stored `plan` lacks. Older releases kept
+/// them in a file that shards write, and another folder's decisions may have been copied too.
+pub(crate) fn lost_corrections(summarized: &Summarized, plan: &Plan) -> Option<String> {
+    let adjustments = plan.decisions.adjustments.of(&plan.authors()).ok()?;
+    let mut lost = BTreeSet::new();
+    for name in &plan.submissions {
+        let Some(entry) = summarized.get(name) else { continue };
+        for weight in
+            entry.corrections.weights.iter().filter(|weight| !plan.decisions.weights.has(&weight.test))
+        {
+            let points = if weight.is_full { "full".into() } else { weight.to.to_string() };
+            lost.insert(format!("\nremoved: --weight {}={points}", weight.test));
+        }
+        for old in &entry.corrections.adjustments {
+            if !adjustments.get(name).is_some_and(|kept| kept.contains(old)) {
+                lost.insert(format!(
+                    "\nremoved: the adjustment of {name} by {:+} ({})",
+                    old.points, old.reason
+                ));
+            }
+        }
+    }
+    lost.first()?;
+    let lines: String = lost.into_iter().collect();
+    Some(folded(&format!(
+        "warning: this folder has lost corrections, as after copying another folder's files into it. To keep them, pass \
+         them to `cargo lab collect` again, with the late days.{lines}"
+    )))
 }
 
 /// Lists the changes since the last summary. After a shard's files have been copied into the folder, only that summary

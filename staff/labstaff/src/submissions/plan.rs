@@ -139,8 +139,13 @@ impl Plan {
         }
     }
 
-    pub(super) fn stages(&self) -> Option<BTreeSet<String>> {
+    pub(crate) fn stages(&self) -> Option<BTreeSet<String>> {
         Some(self.assignment.as_ref()?.tests.iter().map(|id| stage_of(id).into()).collect())
+    }
+
+    /// True if it has none of these stages, and so is another assignment.
+    pub(crate) fn lacks_all(&self, stages: Option<&BTreeSet<String>>) -> bool {
+        self.stages().zip(stages).is_some_and(|(own, others)| own.is_disjoint(others))
     }
 
     /// The weights of the tests that are graded.

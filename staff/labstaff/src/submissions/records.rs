@@ -64,7 +64,11 @@ impl Record {
 
     /// The decisions that apply if `plan` has the defaults.
     pub(crate) fn over(&self, plan: &Plan) -> Decisions {
-        self.decisions.with_defaults(&plan.decisions)
+        let mut decisions = self.decisions.with_defaults(&plan.decisions);
+        if plan.lacks_all(self.stages.as_ref()) {
+            decisions.policy = plan.decisions.policy;
+        }
+        decisions
     }
 
     /// Replaces the defaults in `plan`. Returns a note if that overrides a table of late days.

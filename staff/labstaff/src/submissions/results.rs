@@ -25,7 +25,8 @@ use super::plan::Plan;
 use super::records::Record;
 use super::report::Report;
 use super::result_file::ResultFile;
-use super::{changes, hidden_seeds, review, summarized, summary, unstarted};
+use super::summarized::Summarized;
+use super::{changes, hidden_seeds, review, summary, unstarted};
 use crate::stderr::{folded, say, shortened};
 
 /// Removes an earlier run's summary, so that it cannot be mistaken for this run's after an interruption. With
@@ -95,15 +96,15 @@ pub(crate) fn read_all<T>(
 }
 
 /// Records the decisions of a complete class, renders its `reports`, and sets aside the results that have no submission.
-/// Then writes the summary, which marks the folder as complete.
+/// Then writes the summary, which marks the folder as complete. `summarized` is the last one.
 pub(crate) fn conclude(
     out: &Folder,
     plan: &mut Plan,
+    summarized: &Summarized,
     book: &Book<'_>,
     reports: &[Report],
 ) -> Result<(), Error> {
-    let summarized = summarized::read(out.path()).unwrap_or_default();
-    changes::compare(&summarized, plan, reports);
+    changes::compare(summarized, plan, reports);
     prepare(out, false)?;
     Record::write(out, plan)?;
     plan.write(out)?;

@@ -7,6 +7,7 @@ use std::path::Path;
 use lab::Error;
 use serde::Deserialize;
 
+use super::corrections::Corrections;
 use super::outcome::Status;
 use super::ownership::SUMMARY;
 use super::report::{Report, grade_text};
@@ -23,6 +24,8 @@ pub(crate) struct Entry {
     max_points: u32,
     #[serde(default)]
     input: String,
+    #[serde(default)]
+    pub(super) corrections: Corrections,
 }
 
 #[derive(Deserialize)]

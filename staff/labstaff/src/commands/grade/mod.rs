@@ -37,7 +37,7 @@ use crate::submissions::plan::{Assignment, Plan, Shard};
 use crate::submissions::report::{Provenance, Report};
 use crate::submissions::result_file::ResultFile;
 use crate::submissions::submission::Submission;
-use crate::submissions::{discover, hidden_tests, kit_hash, ownership, results, scoring};
+use crate::submissions::{discover, hidden_tests, kit_hash, ownership, results, scoring, summarized};
 
 pub(crate) use self::args::{GradeArguments, HELP};
 
@@ -181,7 +181,14 @@ impl<'a> Class<'a> {
             reports => reports?,
         };
         let reports = scoring::grade_all(&plan, &unscored)?;
-        results::conclude(out, &mut plan, &Book::open(self.catalog, Some(self.kit.root())), &reports)?;
+        let summarized = summarized::read(out.path()).unwrap_or_default();
+        results::conclude(
+            out,
+            &mut plan,
+            &summarized,
+            &Book::open(self.catalog, Some(self.kit.root())),
+            &reports,
+        )?;
         Ok(Some((plan, reports)))
     }
 

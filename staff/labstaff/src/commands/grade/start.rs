@@ -14,8 +14,10 @@ use crate::submissions::late_days::LateDays;
 use crate::submissions::lock::Lock;
 use crate::submissions::plan::{Former, Plan};
 use crate::submissions::records::{self, Record};
+use crate::submissions::result_file::ResultFile;
 use crate::submissions::scoring::Scoring;
-use crate::submissions::{changes, ownership, results, summarized};
+use crate::submissions::summarized::{self, Summarized};
+use crate::submissions::{changes, ownership, results};
 
 /// Completes `plan` from the folder `out`, and writes it there. `policy` is the catalogue's.
 pub(super) fn start(
@@ -29,26 +31,31 @@ pub(super) fn start(
         arguments.metadata.as_deref().map(|file| LateDays::given(file, &plan.authors())).transpose()?;
     let _lock = Lock::for_writing(out)?;
     let mut record = Record::read(out)?;
-    if let Some(mut earlier) = Plan::read(out)? {
+    let summarized = summarized::read(out).unwrap_or_default();
+    let mut earlier = Plan::read(out)?;
+    if let Some(earlier) = &mut earlier {
         if let Some(record) = &record {
-            earlier.decisions = record.over(&earlier);
+            earlier.decisions = record.over(earlier);
         }
-        records::convert_released(out, &mut earlier);
-        check_reuse(&earlier, plan, arguments)?;
+        records::convert_released(out, earlier);
+        check_reuse(earlier, plan, arguments)?;
         if let Some(only) = only {
-            confirm_outdating(out, &earlier, plan, only)?;
+            confirm_outdating(out, earlier, plan, only)?;
             // `--only` keeps the other results, which have no hashes in an older folder.
             if earlier.assignment.is_none() {
                 plan.assignment = None;
             }
         }
-        plan.former = former_grades(out, &earlier, plan);
-        plan.decisions = earlier.decisions;
+        plan.former = former_grades(out, &summarized, earlier, plan);
+        plan.decisions = earlier.decisions.clone();
+        if plan.lacks_all(earlier.stages().as_ref()) {
+            plan.decisions.policy = None;
+        }
     }
     plan.decisions.policy.get_or_insert(policy);
     let earlier_table = plan.decisions.late.clone();
-    // A folder without decisions may be one shard's, even with `--only`. It must stay safe to copy into the class's.
-    let decides = !arguments.is_sharded() && (only.is_none() || record.is_some());
+    // Until its class is complete, a folder may become one shard's, and must stay safe to copy into the class's.
+    let decides = !arguments.is_sharded() && record.is_some();
     if let Some(table) = table {
         plan.decisions.late = table;
         if decides && let Some(record) = &mut record {
@@ -71,6 +78,9 @@ pub(super) fn start(
     Scoring::of(&decided)?;
 
     let out = ownership::open(out)?;
+    if let Some(earlier) = &earlier {
+        list_copied_changes(&out, &summarized, earlier)?;
+    }
     results::prepare(&out, arguments.fresh && only.is_none() && arguments.secret.is_none())?;
     if decides {
         Record::write(&out, &decided)?;
@@ -79,13 +89,31 @@ pub(super) fn start(
     Ok(out)
 }
 
+/// Lists what copied files have changed since the summary, which is about to be removed, and updates those results.
+fn list_copied_changes(out: &Folder, summarized: &Summarized, earlier: &Plan) -> Result<(), Error> {
+    if let Some(warning) = changes::lost_corrections(summarized, earlier) {
+        say(&warning);
+    }
+    // This run may be the repair of decisions that give no grades.
+    let Ok(scoring) = Scoring::of(earlier) else { return Ok(()) };
+    for name in &earlier.submissions {
+        if let Some(old) = summarized.get(name)
+            && let Some(file) = ResultFile::read(out.path(), name)
+            && let Ok(report) = scoring.grade(name, &file.unscored())
+        {
+            results::tell_change(earlier, name, &old.grade(), &report);
+            results::update(out, name, file, &report)?;
+        }
+    }
+    Ok(())
+}
+
 /// The stored grades that cannot be compared with a result of the same name.
-fn former_grades(out: &Path, earlier: &Plan, plan: &Plan) -> Vec<Former> {
-    let summarized = summarized::read(out).unwrap_or_default();
+fn former_grades(out: &Path, summarized: &Summarized, earlier: &Plan, plan: &Plan) -> Vec<Former> {
     let stored = |name: &str| results::read(out, name).map(|report| report.grade());
-    let mut former =
-        changes::former(earlier, plan, |name| stored(name).or_else(|| Some(summarized.get(name)?.grade())));
-    former.extend(changes::lost(plan, &summarized, |name| stored(name).is_some()));
+    let last = |name: &str| summarized.get(name).map(|entry| entry.grade()).or_else(|| stored(name));
+    let mut former = changes::former(earlier, plan, last);
+    former.extend(changes::lost(plan, summarized, |name| stored(name).is_some()));
     former
 }
 

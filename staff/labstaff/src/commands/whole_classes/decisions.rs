@@ -9,7 +9,7 @@ use super::cases::assert_refused;
 use super::corrections::{TESTS, course, files, grades};
 use super::course::Course;
 use crate::submissions::plan::Plan;
-use crate::submissions::samples;
+use crate::submissions::{changes, samples, summarized};
 
 fn exported(course: &Course) -> Vec<String> {
     let (table, _) = course.export("csv", "").unwrap();
@@ -49,6 +49,30 @@ fn an_assignment_keeps_its_policy_until_it_is_updated() {
     assert_eq!(exported(&course), ["6", "5"]);
     assert!(summary(&course).contains("percent_per_late_day = 11 (the catalogue has "));
     assert_eq!(grades(&course, "--update-policy"), ["4/7", "5/7"]);
+}
+
+#[test]
+fn another_assignment_in_the_same_folder_takes_the_catalogues_policy() {
+    let mut course = course();
+    course.grade(TESTS).unwrap();
+    course.catalog.policy.percent_per_late_day = 33;
+    course.grade("2b").unwrap();
+    assert_eq!(result(&course, "class-decisions")["policy"]["percent_per_late_day"], 33);
+}
+
+#[test]
+fn corrections_that_a_copy_has_erased_from_a_released_folder_are_named() {
+    let course = released("grades-waived");
+    let out = course.path("out");
+    let summarized = summarized::read(&out).unwrap();
+    let mut plan = Plan::read(&out).unwrap().unwrap();
+    assert_eq!(changes::lost_corrections(&summarized, &plan), None);
+    plan.decisions = Default::default();
+    let warning = changes::lost_corrections(&summarized, &plan).unwrap();
+    assert!(
+        warning.ends_with("2a::vote_table=full\nremoved: the adjustment of bob by +1 (Appeal)"),
+        "{warning}"
+    );
 }
 
 #[test]
@@ -99,6 +123,7 @@ fn a_full_waiver_is_refused_for_a_result_that_lacks_the_test() {
 fn copying_a_shard_again_erases_no_decision() {
     let course = course();
     course.write("early.csv", "name,days_late\nBo Beta,99\n");
+    course.grade_with(0, &format!("{TESTS} --out @b"), &mut || {}).unwrap_err();
     grade_elsewhere(&course, "a", &format!("{TESTS} --shard 1/2"));
     grade_elsewhere(&course, "b", &format!("{TESTS} --shard 2/2 --metadata @early.csv"));
     let verdicts = result(&course, "betabo_102_9002")["verdicts"].clone();
@@ -123,6 +148,8 @@ fn copying_a_shard_again_erases_no_decision() {
 
     grade_elsewhere(&course, "b", &format!("{TESTS} --only Bo+Beta"));
     assert_eq!(exported(&course), ["0", "6"]);
+    course.grade(&format!("{TESTS} --shard 1/2")).unwrap();
+    assert_eq!(result(&course, "betabo_102_9002")["points"], 6);
     grade_elsewhere(&course, "c", "2b --shard 1/2");
     assert_refused(course.collect_with(""), "for other stages: 2a");
 }
@@ -162,9 +189,9 @@ fn an_adjusted_student_who_gains_from_a_waiver_or_an_extension_needs_a_review() 
     course.write("late.csv", "name,days_late\nAda Alpha,99\n");
     course.write("extended.csv", "name,days_late\nAda Alpha,0\n");
     course.write("a.csv", "name,adjustment,reason\nBo Beta,2,unfair test\nAda Alpha,2,illness\n");
-    course.grade(&format!("{TESTS} --metadata @late.csv")).unwrap();
+    course.grade(TESTS).unwrap();
     for (options, expected) in [
-        ("--adjustments @a.csv", [false, false]),
+        ("--adjustments @a.csv --metadata @late.csv", [false, false]),
         ("--weight 2a::vote_table=full", [false, false]),
         ("--weight 2a::re_election=full", [false, true]),
         ("--weight 2a::re_election=0 --adjustments @a.csv", [false, true]),

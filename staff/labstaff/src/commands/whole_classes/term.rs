@@ -186,7 +186,7 @@ impl Term {
         let earlier = folder.lateness();
         folder.defaults =
             Lateness { percent: earlier.percent.or(Some(percent)), days: run.days.or(earlier.days) };
-        if run.shard.is_none() && (run.only.is_none() || folder.decided.is_some()) {
+        if run.shard.is_none() && folder.decided.is_some() {
             folder.decided = Some(folder.defaults);
         }
         folder.plan = Some(self.work);

@@ -63,6 +63,10 @@ impl Weights {
         self.0.is_empty()
     }
 
+    pub(in crate::submissions) fn has(&self, test: &str) -> bool {
+        self.0.contains_key(test)
+    }
+
     /// The weights in command-line syntax.
     pub(crate) fn describe(&self) -> String {
         let mut weights = Vec::new();
