@@ -92,7 +92,7 @@ fn only_listed_files_are_released_whatever_the_layout_and_the_repository() {
 fn a_course_needs_the_list_only_if_it_hides_something() {
     let staffs = small_kit();
     let staffs = staffs.path();
-    hand_in(staffs, "", &[("tests/notes.txt", ""), ("staff/hidden/.DS_Store", "")]);
+    hand_in(staffs, "", &[("tests/notes.txt", ""), ("tests/Thumbs.db", ""), ("staff/hidden/.DS_Store", "")]);
     append(staffs, "labraft/src/lib.rs", &marked("// A remark for the staff."));
     release(staffs, &[], 0, "added files:\n  tests/notes.txt\n");
     for file in ["tests/harness/src/graded.rs", "labshard/tests/shard_4a/main.rs"] {
