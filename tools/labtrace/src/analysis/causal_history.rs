@@ -1,8 +1,8 @@
 //! The causal history of a failure: the events that happened before it, in Lamport's sense.
 //!
 //! An event can depend only on earlier events on the same server, and on what other servers did before sending the
-//! messages that this server has received. Reports show the latest of these events, omit routine ones, and mark the
-//! causal chain that ends with the failure.
+//! messages that this server has received. Reports show the latest of these events, and omit routine ones. The chain of
+//! causes that ends with the failure is only inferred, so it helps to choose the events, but no report states it.
 
 use std::time::Duration;
 
@@ -32,12 +32,12 @@ pub struct CausalHistory {
     pub lines: Vec<String>,
     /// The events shown in `lines`, each with its text minus the timestamp.
     pub told: Vec<(usize, String)>,
-    /// The causal chain that ends with the failure, oldest first; empty if the failure is not a single event.
+    /// The failing event, after its inferred causes; empty if the failure is not a single event.
     pub chain: Vec<usize>,
 }
 
 impl CausalHistory {
-    /// True if some of the lines are marked as part of the causal chain.
+    /// True if some of the lines begin with `>`. The kit's own histories have no such line.
     pub fn has_marks(&self) -> bool {
         self.lines.iter().any(|line| line.starts_with('>'))
     }

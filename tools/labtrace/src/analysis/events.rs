@@ -59,14 +59,8 @@ pub(super) fn described(rows: &[Row]) -> Vec<(usize, String)> {
     rows.iter().filter_map(describe).collect()
 }
 
-pub(super) fn title(question: Question<'_>, rows: &[Row]) -> &'static str {
-    if rows.iter().any(|row| matches!(row, Row::Event { line, .. } if line.is_marked)) {
-        "leading to the failure; each event with > caused the next"
-    } else if question.is_action {
-        "leading to the failure"
-    } else {
-        "before the failure"
-    }
+pub(super) fn title(question: Question<'_>) -> &'static str {
+    if question.is_action { "leading to the failure" } else { "before the failure" }
 }
 
 /// When a fact occurred. The handling of a receipt ends after the changes that it made.
@@ -172,7 +166,7 @@ fn add_context(trace: &Trace, events: Vec<RankedEvent>, blocks: &mut BTreeMap<Po
     for RankedEvent { index, line, is_essential } in events.into_iter().rev() {
         let is_same = |other: usize| trace.send_event(other) == trace.send_event(index);
         if let Some(block) = blocks.values_mut().find(|block| block.event.is_some_and(is_same)) {
-            (block.heading.is_marked, block.heading.end) = (line.is_marked, line.end);
+            block.heading.end = line.end;
         } else if is_essential || rows < ROWS {
             blocks.insert((index, EVENT), Block { event: Some(index), heading: line, rows: Vec::new() });
             rows += 1;

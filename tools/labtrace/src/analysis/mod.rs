@@ -68,7 +68,7 @@ pub struct Analysis {
     pub sections: Vec<Section>,
     /// The events that the sections show, by index, each with its description.
     pub events: Vec<(usize, String)>,
-    /// The causal chain that ends with the failure, oldest first.
+    /// The failing event, after its inferred causes.
     pub chain: Vec<usize>,
     /// The nodes involved, most relevant first.
     pub nodes: Vec<usize>,
@@ -131,7 +131,7 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
             let count = source_lines_left(trace, question, threads.as_ref());
             let rows = events::with_facts(trace, ranked, &ranking, count);
             events = events::described(&rows);
-            Section::new(SectionKind::Events, events::title(question, &rows), rows)
+            Section::new(SectionKind::Events, events::title(question), rows)
         }
     };
     let stalls =

@@ -27,7 +27,7 @@ pub(super) enum Weight {
     Telling,
     /// The event always has its own line, such as the last crash.
     Pinned,
-    /// The event violated the rule or is one of the causes of the violation.
+    /// The event violated the rule or is in the chain that ends with the violation.
     Key,
 }
 
@@ -51,7 +51,7 @@ pub(super) struct HistoryBuilder<'a> {
     culprit: Option<usize>,
     pub(super) chain: Vec<usize>,
     /// The events of the chain that are shown. A message is identified by its send event.
-    marked: BTreeSet<usize>,
+    in_chain: BTreeSet<usize>,
     /// Relevant events outside the culprit's chain: how a rival became leader, and the messages that caused a log to
     /// be truncated.
     relevant: BTreeSet<usize>,
@@ -77,7 +77,7 @@ impl HistoryBuilder<'_> {
     ) -> HistoryBuilder<'a> {
         // Stalls have their own section in the report.
         let is_listed = |index: &&usize| !matches!(trace.events[**index].deed, EventKind::Stalled(_));
-        let marked = chain.iter().filter(is_listed).map(|&index| trace.send_event(index)).collect();
+        let in_chain = chain.iter().filter(is_listed).map(|&index| trace.send_event(index)).collect();
         let shorter = shorter_logs(trace, end);
         let shortened_by = shorter.keys().filter_map(|&save| causes.get(save).copied().flatten());
         let relevant =
@@ -90,7 +90,7 @@ impl HistoryBuilder<'_> {
             end,
             culprit,
             chain,
-            marked,
+            in_chain,
             relevant,
             shorter,
             crashed,
@@ -139,19 +139,15 @@ impl HistoryBuilder<'_> {
             let name = |&index: &usize| self.trace.names[self.trace.events[index].node].as_str();
             line.end = format!(" (also {})", Vec::from_iter(others.iter().map(name)).join(", "));
         }
-        let is_marked = self.marked.len() > 1 && self.marked.contains(&self.trace.send_event(reported.index));
-        match reported.times {
-            1 => Line { is_marked, ..line },
-            times => {
-                let term = |index| election_of(&self.trace.events[index]);
-                let last = match term(reported.last).filter(|&last| Some(last) != term(reported.first)) {
-                    Some(term) => format!("up to term {term}"),
-                    None => format!("last at {}", seconds(self.trace.events[reported.last].at)),
-                };
-                let end = format!("{} ({times} times, {last})", line.end);
-                Line { end, is_marked, ..line }
-            }
+        if reported.times > 1 {
+            let term = |index| election_of(&self.trace.events[index]);
+            let last = match term(reported.last).filter(|&last| Some(last) != term(reported.first)) {
+                Some(term) => format!("up to term {term}"),
+                None => format!("last at {}", seconds(self.trace.events[reported.last].at)),
+            };
+            line.end += &format!(" ({} times, {last})", reported.times);
         }
+        line
     }
 
     /// One line for each distinct event that may have led to the failure.
@@ -170,7 +166,7 @@ impl HistoryBuilder<'_> {
                 _ => event.sending().is_none(),
             };
             let message = self.trace.send_event(index);
-            let is_key = self.marked.contains(&message) || last_received == Some(message);
+            let is_key = self.in_chain.contains(&message) || last_received == Some(message);
             let usual = self.weight_for_client(index, self.weight(event, &mut disks));
             let is_relevant = self.relevant.contains(&message) || self.shorter.contains_key(&index);
             let weight = match (is_key, is_relevant) {

@@ -177,7 +177,7 @@ pub struct Verdict {
     pub report: String,
     /// The events that the report shows, each with its text.
     pub told: Vec<(usize, String)>,
-    /// The causal chain that ends with the failure.
+    /// The failing event, after its inferred causes.
     pub chain: Vec<usize>,
     /// The first event that differs in a passing run, and what happens there instead.
     pub elsewhere: Option<(usize, String)>,

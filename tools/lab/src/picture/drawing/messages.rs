@@ -40,21 +40,21 @@ impl Picture<'_> {
             .collect()
     }
 
-    /// Draws the messages, highlighting those on the causal path to the failure.
+    /// Draws the messages, highlighting those that the report lists.
     pub(super) fn draw_messages(&self, svg: &mut String, messages: &[Message<'_>]) {
-        let chain = self.trace.verdict.iter().flat_map(|verdict| &verdict.chain);
-        let chain: Vec<&Row<'_>> = chain.map(|&event| &self.rows[event]).collect();
-        let (causes, mut others): (Vec<_>, Vec<_>) =
-            messages.iter().copied().partition(|(sent, end)| chain.contains(sent) || chain.contains(end));
-        let fades = self.timeline.is_none() && !causes.is_empty() && !others.is_empty();
-        for (messages, opacity) in [(&others, if fades { FADED } else { 1.0 }), (&causes, 1.0)] {
+        let told = self.trace.verdict.iter().flat_map(|verdict| &verdict.told);
+        let told: Vec<&Row<'_>> = told.map(|(event, _)| &self.rows[*event]).collect();
+        let (listed, mut others): (Vec<_>, Vec<_>) =
+            messages.iter().copied().partition(|(sent, end)| told.contains(sent) || told.contains(end));
+        let fades = self.timeline.is_none() && !listed.is_empty() && !others.is_empty();
+        for (messages, opacity) in [(&others, if fades { FADED } else { 1.0 }), (&listed, 1.0)] {
             put(svg, &format!("<g opacity=\"{opacity}\">"));
             messages.iter().for_each(|&message| self.draw_message(svg, message));
             svg.push_str("</g>\n");
         }
         if fades {
             let faded = format!("<g opacity=\"{FADED}\">{}</g>", self.sample(others[0].0, false));
-            self.legend.add("faded: not on the path to the failure", faded);
+            self.legend.add("faded: not in the report", faded);
         }
 
         others.retain(|&message| {
@@ -69,7 +69,7 @@ impl Picture<'_> {
         }
         others.sort_by_key(|(sent, _)| sent.kind == Kind::Reply);
         let lines = Vec::from_iter(messages.iter().map(|&message| self.line_of(message)));
-        for message in causes.into_iter().chain(others).filter(|(sent, _)| !self.has_step(sent)) {
+        for message in listed.into_iter().chain(others).filter(|(sent, _)| !self.has_step(sent)) {
             self.draw_label(message, &lines);
         }
     }

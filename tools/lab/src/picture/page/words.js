@@ -216,7 +216,8 @@ const words = {
   event: localized("Selected event", "这个事件"),
   noEvent: localized("Select an event to see what caused it.", "选择一个事件，查看它的起因。"),
   reason: localized("Cause", "起因"),
-  noReason: localized("No earlier event caused this one: a timeout, a client or the test triggered it.", "运行中没有它的起因：由超时、客户端或测试引发。"),
+  likelyReason: localized("Likely cause", "可能的起因"),
+  noReason: localized("a timeout, a client or the test", "超时、客户端或测试"),
   before: localized(
     "The first event happened before the second and may have caused it, through {count} messages.",
     "第一个事件在第二个之前，并可能经过 {count} 条消息导致了它。"),

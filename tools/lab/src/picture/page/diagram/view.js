@@ -198,7 +198,7 @@ class View {
   }
 
   /**
-   * The causal path to an event. If the event completes an operation in a proof, covers the whole proof.
+   * The events to highlight with an event: its causal path, the whole proof that it is part of, or for the failure, those in the report.
    * @param {number} event
    */
   reasons(event) {
@@ -206,7 +206,10 @@ class View {
     // Every displayed event of a shard timeline leads to the failure.
     if (this.story && !groupAround(run, event)) return [event];
     const proof = run.proof.map((one) => one.returned ?? one.called);
-    return proof.includes(event) ? proof.flatMap((one) => causesOf(run, one)) : causesOf(run, event);
+    if (proof.includes(event)) return proof.flatMap((one) => causesOf(run, one));
+    // Causes are inferred from the rules of Raft, which a failing run has broken.
+    if (run.verdict && event === run.violation) return [event, ...run.verdict.told.map(([told]) => told)];
+    return causesOf(run, event);
   }
 
   /** Computes which events are causally related to the selected ones. */

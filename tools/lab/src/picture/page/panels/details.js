@@ -31,7 +31,9 @@ function details(page) {
     parts.push(html("p", {}, html("b", {}, `${words.what[what]} ${change}`), isInferred ? words.inferredMark : "", rule && !isSuspect ? `: ${words.rules[rule]}` : ""));
   }
   parts.push(...aboutOperation(run, event));
-  parts.push(html("p", {}, `${words.reason}: `, run.cause[event] < 0 ? words.noReason : link(run.cause[event])));
+  // Only a message's arrival or loss has a cause that is certain.
+  const reason = run.sending[event] === event ? words.likelyReason : words.reason;
+  parts.push(html("p", {}, `${reason}: `, run.cause[event] < 0 ? words.noReason : link(run.cause[event])));
   if (run.verdict?.elsewhere?.[0] === event) parts.push(html("p", {}, words.elsewhere), html("code", {}, run.verdict.elsewhere[1]));
   return parts;
 }

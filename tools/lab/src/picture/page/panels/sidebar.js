@@ -60,8 +60,7 @@ class Sidebar {
   drawStory() {
     const { page } = this;
     const { run, view } = page;
-    const { told, chain, rule } = /** @type {Verdict} */ (run.verdict);
-    const causes = new Set(chain.map((event) => run.sending[event]));
+    const { told, rule } = /** @type {Verdict} */ (run.verdict);
     const operations = run.proof.map(({ called, returned, number, text }) => {
       const end = returned === null ? "" : say(words.returned, { time: view.timeInWords(run.at[returned]) });
       return { event: called, text: `${run.names[run.node[called]]}  #${number} ${text}${end}`, number: 0 };
@@ -71,7 +70,7 @@ class Sidebar {
     const isNew = render(list, [page.revision, view.event, page.source.isOpen], () => [
       rule && html("li", { class: "hint" }, say(words.rule, { rule })),
       ...steps.sort((one, other) => one.event - other.event).map(({ event, text, number }) =>
-        html("li", { "data-cause": causes.has(run.sending[event]), "data-proof": !number, "aria-current": event === view.event && "true" },
+        html("li", { "data-proof": !number, "aria-current": event === view.event && "true" },
           html("button", { type: "button", class: "item", click: () => page.choose(event) },
             view.shardStory && number ? html("b", { class: "number" }, String(number)) : "",
             html("small", {}, run.file.run.counts_lines ? view.timeInWords(run.at[event]) : seconds(run.at[event])),
