@@ -1,9 +1,14 @@
 //! The properties that every report must have. They are about its wording, so some checks read that.
 
 use labtrace::TraceFile;
-use labtrace::report::{Report, Row, SectionKind};
+use labtrace::analysis::describe_idle;
+use labtrace::report::{Layout, Report, Row, SectionKind};
 use labtrace::requests::message_name;
 use labtrace::variables::is_balanced;
+
+/// The labels of the sections, in the order in which a reader must meet them. The first two are in every report.
+const LABELS: &str = "checked expected steps follower wake-up copy time stalled code setup stack threads context faults \
+                      events proof compare shards groups servers output warning note replay debug";
 
 /// What is wrong with the report in a trace.
 pub(super) fn flaw(trace: &TraceFile) -> Option<String> {
@@ -45,10 +50,10 @@ fn has_equal_sides(change: &str) -> bool {
 }
 
 fn flaw_in_text(report: &Report, nodes: &[String]) -> Option<String> {
-    use SectionKind::{Checked, Expected, Observed};
-    let kinds: Vec<SectionKind> = report.sections.iter().map(|section| section.kind).collect();
-    if !kinds.starts_with(&[Observed, Checked, Expected]) || !kinds.is_sorted() {
-        return Some(format!("its sections are out of order: {kinds:?}"));
+    for layout in [Layout::File, Layout::Terminal(80)] {
+        if let Some(flaw) = flaw_in_order(&report.render(layout)) {
+            return Some(flaw);
+        }
     }
     let texts = texts(report);
     for text in &texts {
@@ -60,8 +65,7 @@ fn flaw_in_text(report: &Report, nodes: &[String]) -> Option<String> {
         }
     }
     for node in nodes {
-        let is_idle =
-            texts.iter().any(|text| text.starts_with(&format!("{node} has no thread that is waiting")));
+        let is_idle = texts.contains(&describe_idle(node).as_str());
         let says_it_waits = |text: &&&str| {
             let is_own = [format!("node {node} "), format!("in which {node} '"), format!("{node} '")]
                 .iter()
@@ -73,6 +77,24 @@ fn flaw_in_text(report: &Report, nodes: &[String]) -> Option<String> {
         }
     }
     None
+}
+
+/// This reads the printed text, so that it also finds a layout that moves a section.
+fn flaw_in_order(text: &str) -> Option<String> {
+    let mut ranks = Vec::new();
+    let mut labels = Vec::new();
+    for line in text.lines() {
+        for (rank, label) in LABELS.split(' ').enumerate() {
+            if format!("{line:<12}").starts_with(&format!("  {label:<10}")) {
+                ranks.push(rank);
+                labels.push(label);
+            }
+        }
+    }
+    if ranks.starts_with(&[0, 1]) && ranks.is_sorted() {
+        return None;
+    }
+    Some(format!("its sections are out of order: {}", labels.join(", ")))
 }
 
 /// A word that names a client, an attempt or a message in another way than its `Debug` text does.
@@ -123,16 +145,18 @@ fn texts(report: &Report) -> Vec<&str> {
 mod tests {
     use super::*;
 
+    /// The flaw of a report that says `seen`, that S0 is idle, and ends with a section of the kind `last`.
+    fn flaw(seen: &str, last: SectionKind) -> String {
+        let mut report = Report::from_text(seen);
+        report.add(SectionKind::Checked, "");
+        report.add(SectionKind::Expected, "");
+        report.add(SectionKind::Threads, describe_idle("S0"));
+        report.add(last, "");
+        flaw_in_text(&report, &["S0".into(), "C0".into()]).unwrap_or_default()
+    }
+
     #[test]
     fn each_kind_of_flaw_is_found() {
-        let flaw = |seen: &str, last: SectionKind| {
-            let mut report = Report::from_text(seen);
-            report.add(SectionKind::Checked, "");
-            report.add(SectionKind::Expected, "");
-            report.add(SectionKind::Threads, "S0 has no thread that is waiting in your code");
-            report.add(last, "");
-            flaw_in_text(&report, &["S0".into(), "C0".into()]).unwrap_or_default()
-        };
         assert_eq!(flaw("Resolve(2f6e../3, ..)", SectionKind::Events), "");
         assert!(flaw("", SectionKind::Code).contains("out of order"));
         for (seen, expected) in [
@@ -143,6 +167,28 @@ mod tests {
             ("node S0 thread 'timer' has been waiting for a lock", "no waiting thread"),
         ] {
             assert!(flaw(seen, SectionKind::Events).contains(expected), "{seen}");
+        }
+    }
+
+    #[test]
+    fn code_must_follow_the_short_facts() {
+        let start = "  it failed\n  checked   a rule\n  expected  a reply\n";
+        for label in ["steps", "copy", "time", "stalled"] {
+            assert_eq!(flaw_in_order(&format!("{start}  {label:<10}a fact\n  code      a call\n")), None);
+            assert!(flaw_in_order(&format!("{start}  code      a call\n  {label:<10}a fact\n")).is_some());
+        }
+    }
+
+    /// The sentences come from a golden report, so this fails if a new wording escapes the check.
+    #[test]
+    fn a_real_reports_waiting_thread_contradicts_an_idle_node() {
+        let golden = include_str!("../../../bugs/kv/F27-handler-waits-without-timeout.report");
+        let mut lines = golden.lines();
+        let code = lines.find_map(|line| line.strip_prefix("  code      ")).expect("it shows code");
+        lines.find(|line| line.starts_with("  threads ")).expect("it lists threads");
+        let thread = lines.next().expect("one is listed").trim_start();
+        for sentence in [code, thread] {
+            assert!(flaw(sentence, SectionKind::Events).contains("no waiting thread"), "{sentence}");
         }
     }
 }

@@ -47,6 +47,7 @@ pub use self::question::{FailurePoint, Input, Question, Symptom, Timeline};
 use self::ranking::Ranking;
 pub use self::selection::{Selection, select};
 pub use self::stack::describe_call;
+pub use self::threads::describe_idle;
 use crate::event::{Direction, Payload};
 use crate::execution::Rejected;
 use crate::groups::{Group, PLAIN};

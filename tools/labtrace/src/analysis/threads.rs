@@ -187,8 +187,14 @@ fn without_waits(trace: &Trace, node: usize, at: Duration) -> Row {
     let end = trace.events.partition_point(|event| event.at <= at);
     // An outage that is over also has a restart.
     let is_down = last_outage(trace, end, |other| other == node).len() == 1;
-    let state = if is_down { "is down" } else { "has no thread that is waiting in your code" };
-    Detail::new(Level::Top, format!("{} {state}", trace.names[node])).about(node).into()
+    let name = &trace.names[node];
+    let text = if is_down { format!("{name} is down") } else { describe_idle(name) };
+    Detail::new(Level::Top, text).about(node).into()
+}
+
+/// What a report says about a running node on which no thread is waiting.
+pub fn describe_idle(node: &str) -> String {
+    format!("{node} has no thread that is waiting in your code")
 }
 
 /// A wait that keeps the test waiting.

@@ -85,7 +85,7 @@ pub struct Section {
     pub rows: Vec<Row>,
 }
 
-/// What a section is about. The variants are in the order of every report.
+/// What a section is about. The variants are in the order of every report, in which short facts precede the code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum SectionKind {
@@ -93,19 +93,19 @@ pub enum SectionKind {
     Observed,
     Checked,
     Expected,
+    Steps,
     Follower,
     WakeUp,
     Copy,
+    Time,
+    Stalled,
     Code,
     Setup,
     Stack,
     Threads,
     /// What else a check knows, such as the requests that a blocked client has sent.
     Context,
-    Time,
     Faults,
-    Steps,
-    Stalled,
     Events,
     /// Why a history is not linearizable.
     Proof,
