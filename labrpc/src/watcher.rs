@@ -138,7 +138,6 @@ pub struct Syntax {
     pub blocks: &'static [[usize; 4]],
     pub binds: &'static [&'static str],
     pub uses: &'static [&'static str],
-    pub reads: &'static [Read],
 }
 
 /// See [`Syntax`].
@@ -150,22 +149,6 @@ pub enum StatementKind {
     Exit,
     Variable,
     Refutable,
-}
-
-/// A place in a server's state that a statement reads.
-#[derive(Debug)]
-#[allow(missing_docs)]
-pub struct Read {
-    pub part: Option<[usize; 4]>,
-    pub path: &'static [Segment],
-}
-
-/// A step on the path of a [`Read`].
-#[derive(Clone, Copy, Debug)]
-#[allow(missing_docs)]
-pub enum Segment {
-    Field(&'static str),
-    Key([usize; 4]),
 }
 
 /// An expression or a binding whose value is recorded.
@@ -193,8 +176,6 @@ pub enum SiteKind {
     Operand,
     /// The pattern of an arm, which has a value only if that arm was taken.
     Arm,
-    /// The key of an element of the state.
-    Key,
 }
 
 /// A log inside a watched value.

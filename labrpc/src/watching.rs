@@ -11,8 +11,8 @@ use std::panic::Location;
 use crate::kernel;
 pub use crate::probes::{Call, Tap, WithoutDebug, enter, probe, record_outcome, record_simple};
 pub use crate::watcher::{
-    Access, AccessKind, Function, Probe, Provenance, Read, Segment, Site, SiteKind, Statement, StatementKind,
-    Syntax, ThreadAt, ThreadEvent, Value, ValueId, WaitKind, WatchedLog, Watcher,
+    Access, AccessKind, Function, Probe, Provenance, Site, SiteKind, Statement, StatementKind, Syntax,
+    ThreadAt, ThreadEvent, Value, ValueId, WaitKind, WatchedLog, Watcher,
 };
 
 /// Shows the fields of `state` in reports and traces, for a design without a lock.

@@ -9,7 +9,6 @@
 
 mod arguments;
 mod bindings;
-mod places;
 mod probes;
 mod select;
 mod syntax;

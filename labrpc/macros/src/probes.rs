@@ -10,7 +10,6 @@ use syn::{
 };
 
 use crate::arguments::Arguments;
-use crate::places::Places;
 use crate::select::Select;
 use crate::syntax::Syntax;
 use crate::table::{Extent, SiteKind, Statement, Table};
@@ -25,7 +24,6 @@ pub(crate) struct Probes {
     /// True inside a closure that has no stack frame of its own, and so no probes.
     pub(crate) is_muted: bool,
     aliases: Aliases,
-    pub(crate) places: Places,
 }
 
 pub(crate) fn insert(signature: &Signature, body: &mut Block, is_implicit: bool) {
@@ -33,7 +31,7 @@ pub(crate) fn insert(signature: &Signature, body: &mut Block, is_implicit: bool)
     if signature.constness.is_some() || signature.asyncness.is_some() || is_traced {
         return;
     }
-    let mut probes = Probes { places: Places::of(signature), ..Probes::default() };
+    let mut probes = Probes::default();
     let arguments = probes.arguments(signature, &body.stmts);
     probes.visit_block_mut(body);
     if !probes.table.statements.is_empty() {
@@ -244,7 +242,7 @@ impl Probes {
             return;
         }
         let Some(extent) = Extent::of(body) else { return };
-        let syntax = Syntax::of_expression(body, &mut self.places);
+        let syntax = Syntax::of_expression(body);
         if let Some(probe) = self.statement(Some(extent), syntax, |probes| probes.visit_expr_mut(body)) {
             // Unlike a block, an arm keeps the expression's temporaries exactly as long as before.
             let arms = quote_spanned!(extent.last.end().into()=> { () => #body });
@@ -309,13 +307,7 @@ impl Probes {
                 self.aliases.bind(&test.pat, &test.expr);
                 self.visit_expr_mut(&mut test.expr);
             }
-            _ => {
-                let is_in_state = !self.is_muted && self.places.path(expr).is_some();
-                visit_mut::visit_expr_mut(self, expr);
-                if is_in_state {
-                    self.key(expr);
-                }
-            }
+            _ => visit_mut::visit_expr_mut(self, expr),
         }
     }
 }
@@ -326,7 +318,7 @@ impl VisitMut for Probes {
         while !rest.is_empty() {
             let (mut statement, mut taps) = (rest.remove(0), Vec::new());
             let extent = Extent::of(&statement).filter(|_| !matches!(statement, Stmt::Item(_)));
-            let syntax = Syntax::of_statement(&statement, &mut self.places);
+            let syntax = Syntax::of_statement(&statement);
             let probe = self.statement(extent, syntax, |probes| match &mut statement {
                 Stmt::Local(local) => taps = probes.local(local, &rest),
                 // A tap would silence the warning about `a == b;`.

@@ -1,7 +1,6 @@
 //! Describes a statement for reports, before any probe is inserted. `labtrace`'s `syntax.rs` explains the fields.
 
 use std::collections::BTreeSet;
-use std::mem;
 
 use quote::{ToTokens, format_ident, quote};
 use syn::token::Brace;
@@ -9,11 +8,9 @@ use syn::visit::{self, Visit};
 use syn::{Block, Expr, Item, Local, Macro, MacroDelimiter, Pat, PatIdent, Stmt};
 
 use crate::arguments::Arguments;
-use crate::places::{Places, Segment, takes_mutex};
 use crate::probes::has_frame;
 use crate::select::Select;
 use crate::table::{Extent, Range, range_of};
-use crate::values::is_logical;
 
 /// The macros that only log or assert, separated by spaces.
 const QUIET_MACROS: &str = "assert assert_eq assert_ne debug_assert debug_assert_eq debug_assert_ne \
@@ -37,17 +34,15 @@ pub(crate) struct Syntax {
     blocks: Vec<Range>,
     binds: BTreeSet<String>,
     uses: BTreeSet<String>,
-    reads: Vec<(Option<Range>, Vec<Segment>)>,
 }
 
 impl Syntax {
-    /// Also updates `places` with the variables that the statement binds.
-    pub(crate) fn of_statement(statement: &Stmt, places: &mut Places) -> Syntax {
+    pub(crate) fn of_statement(statement: &Stmt) -> Syntax {
         match statement {
-            Stmt::Expr(expr, _) => Syntax::of_expression(expr, places),
-            Stmt::Local(local) => Syntax::of_let(local, places),
+            Stmt::Expr(expr, _) => Syntax::of_expression(expr),
+            Stmt::Local(local) => Syntax::of_let(local),
             Stmt::Macro(call) => {
-                let mut syntax = Syntax::read(&call.mac, places, |reader| reader.visit_macro(&call.mac));
+                let mut syntax = Syntax::read(&call.mac, |reader| reader.visit_macro(&call.mac));
                 syntax.set_macro(&call.mac);
                 syntax
             }
@@ -55,8 +50,8 @@ impl Syntax {
         }
     }
 
-    pub(crate) fn of_expression(expr: &Expr, places: &mut Places) -> Syntax {
-        let mut syntax = Syntax::read(expr, places, |reader| reader.visit_expr(expr));
+    pub(crate) fn of_expression(expr: &Expr) -> Syntax {
+        let mut syntax = Syntax::read(expr, |reader| reader.visit_expr(expr));
         match expr {
             Expr::If(choice) => syntax.set_head(&choice.cond),
             Expr::While(repeat) => syntax.set_head(&repeat.cond),
@@ -71,18 +66,9 @@ impl Syntax {
         syntax
     }
 
-    fn of_let(local: &Local, places: &mut Places) -> Syntax {
+    fn of_let(local: &Local) -> Syntax {
         let value = local.init.as_ref().map(|init| &*init.expr);
-        // Any other value is a copy, which later writes do not change.
-        let path = match value {
-            Some(borrow @ Expr::Reference(_)) => places.path(borrow),
-            Some(Expr::MethodCall(call)) if takes_mutex(call) => Some(Vec::new()),
-            _ => None,
-        };
-        let mut syntax = Syntax::read(local, places, |reader| reader.visit_local(local));
-        if let Pat::Ident(name) = &local.pat {
-            places.bind(name.ident.to_string(), path);
-        }
+        let mut syntax = Syntax::read(local, |reader| reader.visit_local(local));
         if local.init.as_ref().is_some_and(|init| init.diverge.is_some()) {
             syntax.set_pattern(&local.pat);
         } else if value.is_none_or(is_handle) {
@@ -93,16 +79,11 @@ impl Syntax {
         syntax
     }
 
-    fn read(code: &impl ToTokens, places: &mut Places, visit: impl FnOnce(&mut Reader<'_>)) -> Syntax {
+    fn read(code: &impl ToTokens, visit: impl FnOnce(&mut Reader)) -> Syntax {
         let span = range_of(code).unwrap_or_default();
-        let syntax = Syntax { span, subject: span, ..Syntax::default() };
-        let mut reader = Reader { syntax, places, part: None };
+        let mut reader = Reader { syntax: Syntax { span, subject: span, ..Syntax::default() } };
         visit(&mut reader);
-        let syntax = reader.syntax;
-        for name in &syntax.binds {
-            places.bind(name.clone(), None);
-        }
-        syntax
+        reader.syntax
     }
 
     /// Ends a compound statement before its blocks, unless it is all on one line.
@@ -145,7 +126,8 @@ fn kind_of_macro(call: &Macro) -> Kind {
 fn is_handle(value: &Expr) -> bool {
     match value {
         Expr::MethodCall(call) => {
-            takes_mutex(call) || (call.method == "clone" && matches!(*call.receiver, Expr::Path(_)))
+            let takes_mutex = call.method == "lock" && call.args.is_empty();
+            takes_mutex || (call.method == "clone" && matches!(*call.receiver, Expr::Path(_)))
         }
         Expr::Tuple(tuple) => tuple.elems.iter().all(is_handle),
         _ => false,
@@ -153,14 +135,11 @@ fn is_handle(value: &Expr) -> bool {
 }
 
 /// Visits a statement's own code, but not the statements inside it.
-struct Reader<'a> {
+struct Reader {
     syntax: Syntax,
-    places: &'a Places,
-    /// The part of the statement that is being visited, if that may not run.
-    part: Option<Range>,
 }
 
-impl Reader<'_> {
+impl Reader {
     fn leave_out(&mut self, range: Range) {
         if range[0] != range[2] {
             self.syntax.blocks.push(range);
@@ -172,56 +151,22 @@ impl Reader<'_> {
             Extent { first: braces.span.open().unwrap(), last: braces.span.close().unwrap() }.range(),
         );
     }
+}
 
-    /// Visits code that does not run every time that its statement does.
-    fn optional(&mut self, code: &impl ToTokens, visit: impl FnOnce(&mut Self)) {
-        let outer = mem::replace(&mut self.part, range_of(code));
-        visit(self);
-        self.part = outer;
-    }
-
-    /// Visits an expression without counting it as read. Its keys still are.
-    fn inside(&mut self, expr: &Expr) {
+impl Visit<'_> for Reader {
+    fn visit_expr(&mut self, expr: &Expr) {
         match expr {
             Expr::Path(variable) => {
                 self.syntax.uses.extend(variable.path.get_ident().map(ToString::to_string))
             }
-            Expr::Field(field) => self.inside(&field.base),
-            Expr::Paren(inner) => self.inside(&inner.expr),
-            Expr::Reference(borrow) => self.inside(&borrow.expr),
-            Expr::Index(element) => {
-                self.inside(&element.expr);
-                self.visit_expr(&element.index);
-            }
-            // With an argument, a method of a collection may look at only one element.
-            Expr::MethodCall(call) if takes_mutex(call) || may_select(call) => {
-                if matches!(*call.receiver, Expr::MethodCall(_)) {
-                    self.visit_expr(&call.receiver);
-                } else {
-                    self.inside(&call.receiver);
-                }
-                for argument in &call.args {
-                    self.visit_expr(argument);
-                }
-            }
-            _ => self.compound(expr),
-        }
-    }
-
-    fn compound(&mut self, expr: &Expr) {
-        match expr {
             Expr::Assign(assignment) => {
                 match &*assignment.left {
                     Expr::Path(variable) => {
                         self.syntax.binds.extend(variable.path.get_ident().map(ToString::to_string))
                     }
-                    place => self.inside(place),
+                    place => self.visit_expr(place),
                 }
                 self.visit_expr(&assignment.right);
-            }
-            Expr::Binary(both) if is_logical(&both.op) => {
-                self.visit_expr(&both.left);
-                self.optional(&both.right, |reader| reader.visit_expr(&both.right));
             }
             Expr::If(choice) => {
                 self.visit_expr(&choice.cond);
@@ -234,28 +179,14 @@ impl Reader<'_> {
                 self.visit_expr(&choice.expr);
                 self.braces(&choice.brace_token);
                 for arm in &choice.arms {
-                    self.optional(&arm.pat, |reader| reader.visit_pat(&arm.pat));
+                    self.visit_pat(&arm.pat);
                 }
             }
             // Its block has no statements of its own to show.
             Expr::Closure(closure) if !has_frame(closure) && matches!(*closure.body, Expr::Block(_)) => {}
-            Expr::Closure(closure) => self.optional(closure, |reader| reader.visit_expr(&closure.body)),
+            Expr::Closure(closure) => self.visit_expr(&closure.body),
             _ => visit::visit_expr(self, expr),
         }
-    }
-}
-
-/// True for a call with an argument that could be a key.
-fn may_select(call: &syn::ExprMethodCall) -> bool {
-    call.args.iter().any(|argument| !matches!(argument, Expr::Closure(_)))
-}
-
-impl Visit<'_> for Reader<'_> {
-    fn visit_expr(&mut self, expr: &Expr) {
-        if let Some(path) = self.places.path(expr).filter(|path| !path.is_empty()) {
-            self.syntax.reads.push((self.part, path));
-        }
-        self.inside(expr);
     }
 
     fn visit_block(&mut self, block: &Block) {
@@ -268,31 +199,18 @@ impl Visit<'_> for Reader<'_> {
         }
         if let Some(select) = Select::of(call) {
             for arm in &select.arms {
-                let mut arguments = arm.head.arguments.iter();
-                if let Some(first) = arguments.next() {
-                    self.visit_expr(first);
-                }
-                if let Some(message) = arguments.next() {
-                    self.optional(&arm.head, |reader| reader.visit_expr(message));
+                for argument in &arm.head.arguments {
+                    self.visit_expr(argument);
                 }
                 if let Some(pattern) = &arm.head.pattern {
                     self.visit_pat(pattern);
                 }
             }
         }
-        match Arguments::of(call) {
-            Some(Arguments::Matches { value, guard, .. }) => {
-                self.visit_expr(&value);
-                if let Some(guard) = guard {
-                    self.optional(&guard, |reader| reader.visit_expr(&guard));
-                }
+        if let Some(mut arguments) = Arguments::of(call) {
+            for value in arguments.values_mut() {
+                self.visit_expr(value);
             }
-            Some(mut elements) => {
-                for value in elements.values_mut() {
-                    self.visit_expr(value);
-                }
-            }
-            None => {}
         }
     }
 
@@ -310,20 +228,12 @@ impl Visit<'_> for Reader<'_> {
 
 impl ToTokens for Syntax {
     fn to_tokens(&self, tokens: &mut proc_macro2::TokenStream) {
-        let Syntax { kind, span, subject, blocks, binds, uses, reads } = self;
+        let Syntax { kind, span, subject, blocks, binds, uses } = self;
         let kind = format_ident!("{kind:?}");
         let blocks = blocks.iter().map(|block| quote!([#(#block),*]));
-        let reads = reads.iter().map(|(part, path)| {
-            let part = part.map_or(quote!(None), |part| quote!(Some([#(#part),*])));
-            let path = path.iter().map(|segment| match segment {
-                Segment::Field(name) => quote!(Segment::Field(#name)),
-                Segment::Key(key) => quote!(Segment::Key([#(#key),*])),
-            });
-            quote!(Read { part: ::core::option::Option::#part, path: &[#(#path),*] })
-        });
         tokens.extend(quote!(Syntax {
             kind: StatementKind::#kind, span: [#(#span),*], subject: [#(#subject),*], blocks: &[#(#blocks),*],
-            binds: &[#(#binds),*], uses: &[#(#uses),*], reads: &[#(#reads),*],
+            binds: &[#(#binds),*], uses: &[#(#uses),*],
         }));
     }
 }

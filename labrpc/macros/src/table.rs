@@ -35,7 +35,6 @@ pub(crate) enum SiteKind {
     Condition,
     Operand,
     Arm,
-    Key,
 }
 
 struct Site {
@@ -105,7 +104,7 @@ impl Table {
             use ::labrpc::watching::WithoutDebug as _;
             #[allow(unused_imports)]
             static __TRACED: ::labrpc::watching::Function = {
-                use ::labrpc::watching::{Function, Read, Segment, Site, SiteKind, Statement, StatementKind, Syntax};
+                use ::labrpc::watching::{Function, Site, SiteKind, Statement, StatementKind, Syntax};
                 Function {
                     name: #name, file: ::core::file!(), first_line: #first_line, last_line: #last_line, returns_value: #returns_value,
                     is_implicit: #is_implicit, statements: &[#(#statements),*], sites: &[#(#sites),*],

@@ -5,7 +5,6 @@ use syn::visit_mut::VisitMut;
 use syn::{BinOp, Expr, FnArg, Ident, Pat, Signature, Stmt, Type, UnOp};
 
 use crate::bindings::{self, Usage};
-use crate::places::is_lookup;
 use crate::probes::Probes;
 use crate::table::{Extent, SiteKind};
 
@@ -140,21 +139,6 @@ impl Probes {
         }
     }
 
-    /// Records the key with which `expr` selects an element, if evaluating that key again has no effect.
-    pub(crate) fn key(&mut self, expr: &mut Expr) {
-        let key = match expr {
-            Expr::Index(element) => &mut *element.index,
-            Expr::MethodCall(call) if is_lookup(call) => &mut call.args[0],
-            _ => return,
-        };
-        if is_plain(key)
-            && let Some(site) = self.site(SiteKind::Key, String::new(), key)
-        {
-            *key =
-                Expr::Verbatim(quote!({ ::labrpc::watching::Tap(&#key).__record(&__TRACED, #site); #key }));
-        }
-    }
-
     /// An expression that records that the arm with this pattern was taken, and is `true`.
     pub(crate) fn arm_taken(&mut self, pattern: &impl ToTokens) -> Option<Expr> {
         if self.is_muted {
@@ -172,16 +156,6 @@ impl Probes {
                 statement(quote!(::labrpc::watching::record_outcome(#outcome, &__TRACED, #site)))
             }),
         )
-    }
-}
-
-/// True for a variable, one of its fields, or a shared reference to either.
-fn is_plain(expr: &Expr) -> bool {
-    match expr {
-        Expr::Field(field) => is_plain(&field.base),
-        Expr::Reference(borrow) => borrow.mutability.is_none() && is_plain(&borrow.expr),
-        Expr::Path(_) => is_variable(expr),
-        _ => false,
     }
 }
 

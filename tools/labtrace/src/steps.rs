@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::syntax::{Read, Segment, Span, StatementKind, Syntax};
+pub use crate::syntax::{Span, StatementKind, Syntax};
 
 /// An activation keeps at most this many steps: the first and the last.
 pub const STEPS_MAX: usize = 2_000;
@@ -36,7 +36,7 @@ pub enum SiteKind {
     Operand,
     /// The pattern of an arm, which has a value only if that arm was taken.
     Arm,
-    /// The key of an element of the state.
+    /// The key of an element of the state. Only traces of commit 0418c989 have it.
     Key,
 }
 

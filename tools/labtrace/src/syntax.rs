@@ -20,8 +20,6 @@ pub struct Syntax {
     pub binds: Vec<String>,
     /// The local variables that it mentions.
     pub uses: Vec<String>,
-    #[serde(skip)]
-    pub reads: Vec<Read>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,21 +35,6 @@ pub enum StatementKind {
     Variable,
     /// `if let` or `let ... else`.
     Refutable,
-}
-
-/// A place in a server's state that a statement reads.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Read {
-    /// The part of the statement that reads it, if that part may not run.
-    pub part: Option<Span>,
-    pub path: Vec<Segment>,
-}
-
-#[derive(Clone, Debug, PartialEq)]
-pub enum Segment {
-    Field(&'static str),
-    /// The expression whose value is the key.
-    Key(Span),
 }
 
 pub(crate) fn encloses(outer: Span, inner: Span) -> bool {

@@ -69,11 +69,6 @@ impl Server {
         term + 1
     }
 
-    fn is_duplicate(&self, message: &Request) -> bool {
-        let guard = self.state.lock();
-        message.term == 4 || guard.sessions.contains_key(&message.client)
-    }
-
     fn selects(&self, message: Option<u64>) {
         let (sender, terms) = channel::unbounded();
         _ = message.map(|term| sender.send(term));
@@ -93,9 +88,10 @@ impl Server {
         matches!(guard.sessions.get(&client), Some(&number) if number > 3)
     }
 
-    fn terms(&self) -> Vec<u64> {
+    fn majorities(&self) -> Vec<bool> {
         let guard = self.state.lock();
-        vec![guard.term; 3]
+        let first = guard.is_majority(guard.term);
+        vec![first; 3]
     }
 
     fn lock_all(&self) {
@@ -199,27 +195,9 @@ fn the_arms_of_a_select_are_outlined_like_those_of_a_match() {
 }
 
 #[test]
-fn reads_inside_matches_and_vec_are_followed() {
-    let writes = |call| report(call).excerpts().next().expect("it shows code").outline.last_writes.clone();
-    assert!(writes(|server| _ = server.has_session(1))[0].1.ends_with("sessions[1] = 7"));
-    assert_eq!(writes(|server| _ = server.has_session(2)), []);
-    assert!(writes(|server| _ = server.terms())[0].1.ends_with("term: 0 -> 4"));
-}
-
-#[test]
-fn a_write_is_named_only_if_its_field_and_its_key_were_read() {
-    let writes = |call| report(call).excerpts().next().expect("it shows code").outline.last_writes.clone();
-    let same_key = writes(|server| _ = server.is_duplicate(&Request { client: 1, term: 3 }));
-    assert!(
-        matches!(&same_key[..], [(_, text)] if text.contains("prepare") && text.ends_with("sessions[1] = 7")),
-        "{same_key:?}"
-    );
-    assert_eq!(writes(|server| _ = server.is_duplicate(&Request { client: 2, term: 3 })), [], "another key");
-    assert_eq!(
-        writes(|server| _ = server.is_duplicate(&Request { client: 1, term: 4 })),
-        [],
-        "the lookup did not run"
-    );
+fn the_calls_inside_matches_and_vec_are_followed() {
+    assert!(rows(|server| _ = server.has_session(1)).iter().any(|row| row.contains("7 > 3 is true")));
+    assert!(rows(|server| _ = server.majorities()).contains(&"let needed = 2 needed = 2".into()));
 }
 
 #[test]

@@ -129,7 +129,6 @@ fn texts(report: &Report) -> Vec<&str> {
                 Row::Servers(_) => {}
                 Row::Excerpt(excerpt) => {
                     texts.extend(&excerpt.call);
-                    texts.extend(excerpt.outline.last_writes.iter().map(|(_, text)| text));
                     for row in &excerpt.outline.rows {
                         texts.extend(row.values.iter().map(|value| &value.text));
                         texts.extend(row.changes.iter().chain(&row.effects).chain(&row.remarks));

@@ -8,7 +8,7 @@ use super::effects::{self, Effect};
 use super::evidence::Evidence;
 use super::positions::{Position, step};
 use super::question::Question;
-use super::{reads, stack};
+use super::stack;
 use crate::execution::{SourceFile, function_at, split};
 use crate::report::{Annotation, CallOutline, Excerpt, OutlineFile, OutlineRow, Row, Section, SectionKind};
 use crate::steps::{Frame, SiteKind, Step};
@@ -145,8 +145,7 @@ fn outline(
         tree.nodes[node].row.remarks.push("takes the lock".into());
     }
     tree.nodes[end].row.remarks.extend(evidence.result.clone());
-    let (mut outline, positions) = tree.flatten(key, end);
-    outline.last_writes = reads::last_writes(trace, steps, &outline, &positions);
+    let outline = tree.flatten(key, end);
     let focus = tree.nodes[tree.decision(tree.last_statement(end)).unwrap_or(end)].position;
     Some((outline, evidence.key.unwrap_or(focus)))
 }
@@ -255,7 +254,6 @@ impl Tree<'_> {
         row.is_write |= own.is_write;
         if let Some(syntax) = row.syntax.as_mut().filter(|syntax| syntax.span != own.syntax.span) {
             syntax.uses.extend_from_slice(&own.syntax.uses);
-            syntax.reads.extend_from_slice(&own.syntax.reads);
         }
         Some(node)
     }
@@ -311,9 +309,8 @@ impl Tree<'_> {
         conditions.min_by_key(|&node| self.stack(node).position(is_running))
     }
 
-    /// The outline, and the position of each row. Of the executions of a statement that took the same path, it has the
-    /// last.
-    fn flatten(&self, key: Option<usize>, end: usize) -> (CallOutline, Vec<Position>) {
+    /// The outline. Of the executions of a statement that took the same path, it has the last.
+    fn flatten(&self, key: Option<usize>, end: usize) -> CallOutline {
         let decision = self.decision(key.unwrap_or(end));
         let essential = BTreeSet::from_iter(
             [key, decision, Some(end)].into_iter().flatten().flat_map(|node| self.stack(node)),
@@ -339,13 +336,12 @@ impl Tree<'_> {
                 ..row.clone()
             }
         });
-        let outline = CallOutline {
+        CallOutline {
             rows: rows.collect(),
             key: key.map(renumber),
             end: renumber(end),
             decision: decision.map(renumber),
             ..CallOutline::default()
-        };
-        (outline, kept.iter().map(|&node| self.nodes[node].position).collect())
+        }
     }
 }

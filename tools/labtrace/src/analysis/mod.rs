@@ -20,7 +20,6 @@ mod output;
 mod positions;
 mod question;
 mod ranking;
-mod reads;
 mod relevance;
 mod replication;
 mod rows;

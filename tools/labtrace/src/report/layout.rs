@@ -214,18 +214,12 @@ impl Page {
     fn excerpt(&mut self, excerpt: &Excerpt) {
         self.prose("", &excerpt.heading(), 2);
         let text = OutlineText::of(&excerpt.outline);
-        let is_first = self.statements.is_empty();
         self.statements.extend(text.statements());
         self.margin = LABEL_INDENT;
         for line in text.lines(self.room().min(LINE_MAX)) {
             self.row("", &line, 6);
         }
         self.margin = ROW_INDENT;
-        if is_first {
-            for sentence in text.last_writes() {
-                self.prose("", sentence, 2);
-            }
-        }
     }
 
     /// A row with its source right-aligned: on the same line, if both fit.

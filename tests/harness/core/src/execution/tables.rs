@@ -1,7 +1,7 @@
 //! Converts the static tables of traced code to the types of a trace.
 
 use labrpc::watching;
-use labtrace::steps::{Read, Segment, Site, SiteKind, StatementKind, Syntax};
+use labtrace::steps::{Site, SiteKind, StatementKind, Syntax};
 
 pub(super) fn site(site: &watching::Site) -> Site {
     let kind = match site.kind {
@@ -10,7 +10,6 @@ pub(super) fn site(site: &watching::Site) -> Site {
         watching::SiteKind::Condition => SiteKind::Condition,
         watching::SiteKind::Operand => SiteKind::Operand,
         watching::SiteKind::Arm => SiteKind::Arm,
-        watching::SiteKind::Key => SiteKind::Key,
     };
     Site { kind, name: site.name.into(), span: site.span }
 }
@@ -30,14 +29,5 @@ pub(super) fn syntax(syntax: &watching::Syntax) -> Syntax {
         blocks: syntax.blocks.into(),
         binds: names(syntax.binds),
         uses: names(syntax.uses),
-        reads: syntax.reads.iter().map(read).collect(),
     }
-}
-
-fn read(read: &watching::Read) -> Read {
-    let path = read.path.iter().map(|segment| match *segment {
-        watching::Segment::Field(name) => Segment::Field(name),
-        watching::Segment::Key(span) => Segment::Key(span),
-    });
-    Read { part: read.part, path: path.collect() }
 }

@@ -139,26 +139,4 @@ impl CallOutline {
         }
         definitions
     }
-
-    /// A row, then the rows that its values come from through variables and the results of helpers, and so on.
-    pub(crate) fn with_inputs(&self, row: usize) -> Vec<usize> {
-        let mut rows = vec![row];
-        let mut next = 0;
-        while let Some(&row) = rows.get(next) {
-            let mut inputs = self.definitions(row);
-            let is_result =
-                |&other: &usize| self.rows[other].caller == Some(row) && self.rows[other].returns_value;
-            if let Some(result) = self.within(row).rfind(is_result) {
-                inputs.push(result);
-                inputs.extend(self.guard(result));
-            }
-            for input in inputs {
-                if !rows.contains(&input) {
-                    rows.push(input);
-                }
-            }
-            next += 1;
-        }
-        rows
-    }
 }

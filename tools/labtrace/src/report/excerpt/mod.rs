@@ -39,9 +39,6 @@ pub struct CallOutline {
     pub end: usize,
     /// The last condition on the way to the key, or else to the end.
     pub decision: Option<usize>,
-    /// Writes by other calls, each as a sentence, and with the row that has read it.
-    #[serde(default)]
-    pub last_writes: Vec<(usize, String)>,
     /// True if the beginning of the call was not recorded.
     pub is_partial: bool,
 }

@@ -92,13 +92,6 @@ impl<'a> OutlineText<'a> {
             .rfind(|other| other.caller == rows[index].caller)
     }
 
-    /// The writes that the outline's decisions have read, as far as their source is available.
-    pub(in crate::report) fn last_writes(&self) -> impl Iterator<Item = &str> {
-        let outline = self.outline;
-        let has_source = |row: usize| !outline.files[outline.rows[row].file].source.is_empty();
-        outline.last_writes.iter().filter(move |(row, _)| has_source(*row)).map(|(_, text)| text.as_str())
-    }
-
     /// The file and the lines of each row that is shown.
     pub(in crate::report) fn statements(&self) -> Vec<(String, RangeInclusive<usize>)> {
         let mut statements = Vec::new();
