@@ -55,12 +55,19 @@ pub(super) struct Evidence {
     pub(super) locked: Option<Position>,
     /// What the call returned or replied.
     pub(super) result: Option<String>,
+    /// The step that returned or sent the value that the check has rejected.
+    pub(super) reply: Option<Position>,
 }
 
 impl Evidence {
     /// A call up to its `end`.
     pub(super) fn up_to(title: String, end: Position) -> Evidence {
         Evidence { title, end: Some(end), ..Evidence::default() }
+    }
+
+    /// A call up to the step with which it replied.
+    pub(super) fn up_to_reply(title: String, reply: Position) -> Evidence {
+        Evidence { reply: Some(reply), ..Evidence::up_to(title, reply) }
     }
 
     /// A call up to its `key`.
@@ -110,6 +117,7 @@ fn complete(trace: &Trace, question: Question<'_>, evidence: Vec<Evidence>) -> V
     for next in stall.into_iter().chain(evidence) {
         if let Some(same) = calls.iter_mut().find(|one| next.includes(trace, one.end)) {
             (same.end, same.result) = (next.end, next.result.or(same.result.take()));
+            same.reply = same.reply.or(next.reply);
         } else if !calls.iter().any(|one| one.includes(trace, next.end)) {
             calls.push(next);
         }
@@ -138,7 +146,7 @@ fn method_call(trace: &Trace, call: &MethodCall) -> Option<Evidence> {
     let title = format!("of `{method}`, as it ran on {} {time}", trace.names[*node]);
     let result =
         call.result.as_ref().map(|result| format!("`{method}` returns {}", abridged(result, RESULT_WIDTH)));
-    Some(Evidence { result, ..Evidence::up_to(title, end_of(trace, call.activation?)?) })
+    Some(Evidence { result, ..Evidence::up_to_reply(title, end_of(trace, call.activation?)?) })
 }
 
 /// The evidence for a failure, most direct first. `event` is the one that violated the rule, if one did. `futile` are
@@ -285,7 +293,7 @@ fn handling(trace: &Trace, input: usize) -> Option<Evidence> {
     if let Some(reply) = (input..trace.events.len()).find(is_reply) {
         let result = Some(format!("replies \"{}\"", abridged(&trace.line(reply).what, RESULT_WIDTH)));
         let end = result_sender(trace, reply).or_else(|| end_of_handler(trace, reply))?;
-        return Some(Evidence { result, ..Evidence::up_to(title, end) });
+        return Some(Evidence { result, ..Evidence::up_to_reply(title, end) });
     }
     // A thread that only passes the input on, as to an event loop, does not handle it.
     let has_taken_over = |&id: &usize| {

@@ -145,13 +145,31 @@ fn outline(
         tree.nodes[node].row.remarks.push("takes the lock".into());
     }
     tree.nodes[end].row.remarks.extend(evidence.result.clone());
-    let outline = tree.flatten(key, end);
+    // The state machine may have returned the reply to a caller that sends it after the outline's end.
+    let reply = reply_among(evidence, steps).map(|at| node_at.get(&at).map_or(end, |&(node, _)| node));
+    let outline = tree.flatten(key, reply, end);
     let focus = tree.nodes[tree.decision(tree.last_statement(end)).unwrap_or(end)].position;
     Some((outline, evidence.key.unwrap_or(focus)))
 }
 
-/// The calls that get no rows of their own, unless the evidence is in them: destructors, lower layers, and the retry
-/// loop of a request that has returned.
+/// The step that sent the rejected reply, if the outline is about that reply, and has reached its activation.
+fn reply_among(evidence: &Evidence, steps: &Steps<'_>) -> Option<Position> {
+    let reply = evidence.reply?;
+    let is_reached = steps.iter().any(|(at, _)| at.activation == reply.activation);
+    (is_reached && evidence.key.is_none()).then_some(reply)
+}
+
+/// The calls that began after the statement at `reply` had ended.
+fn calls_after<'a>(trace: &Trace, steps: &Steps<'a>, reply: Position) -> Vec<&'a Arc<Frame>> {
+    let sender = step(trace, reply);
+    let is_its_helper = |step: &Step| step.is_within(&sender.frame) && !step.is_in(&sender.frame);
+    let later = steps.iter().skip_while(|(at, step)| *at <= reply || is_its_helper(step));
+    let frames = later.flat_map(|&(_, step)| step.stack().take(DEPTH_MAX));
+    frames.filter(|frame| !sender.is_within(frame)).collect()
+}
+
+/// The calls that get no rows of their own, unless the evidence is in them: destructors, lower layers, the retry
+/// loop of a request that has returned, and the calls that followed the reply.
 fn folded_calls(
     trace: &Trace,
     question: Question<'_>,
@@ -175,7 +193,8 @@ fn folded_calls(
         senders.map(|(at, _)| &step(trace, *at).frame).filter(|frame| !is_running(frame, evidence.end));
     let frames =
         steps.iter().flat_map(|(_, step)| step.stack().take(DEPTH_MAX)).filter(is_lower).chain(retry_loops);
-    frames.filter(|frame| !is_running(frame, evidence.key)).map(Arc::as_ptr).collect()
+    let late = reply_among(evidence, steps).map(|reply| calls_after(trace, steps, reply)).unwrap_or_default();
+    frames.chain(late).filter(|frame| !is_running(frame, evidence.key)).map(Arc::as_ptr).collect()
 }
 
 /// The rows of a call, before repetitions are removed. A row's helpers follow it directly.
@@ -310,10 +329,10 @@ impl Tree<'_> {
     }
 
     /// The outline. Of the executions of a statement that took the same path, it has the last.
-    fn flatten(&self, key: Option<usize>, end: usize) -> CallOutline {
+    fn flatten(&self, key: Option<usize>, reply: Option<usize>, end: usize) -> CallOutline {
         let decision = self.decision(key.unwrap_or(end));
         let essential = BTreeSet::from_iter(
-            [key, decision, Some(end)].into_iter().flatten().flat_map(|node| self.stack(node)),
+            [key, reply, decision, Some(end)].into_iter().flatten().flat_map(|node| self.stack(node)),
         );
         let mut alike = BTreeMap::<_, Vec<usize>>::new();
         for index in 0..self.nodes.len() {
@@ -339,6 +358,7 @@ impl Tree<'_> {
         CallOutline {
             rows: rows.collect(),
             key: key.map(renumber),
+            reply: reply.map(renumber),
             end: renumber(end),
             decision: decision.map(renumber),
             ..CallOutline::default()

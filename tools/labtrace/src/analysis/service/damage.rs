@@ -4,6 +4,7 @@ use super::lineage::{Effect, Link};
 use super::origin::{Fault, Observation};
 use super::replicas::Input;
 use super::{Case, code, copies};
+use crate::analysis::calls::result_sender;
 use crate::requests::{Action, Reply, Request};
 use crate::variables::{Update, Write};
 
@@ -39,6 +40,10 @@ impl<'a> Case<'a> {
                 self.show_delivery(link.delivery, "");
                 self.add_earlier(observed, link);
             }
+        }
+        let sender = result_sender(trace, event);
+        for evidence in &mut self.explanation.evidence {
+            evidence.reply = evidence.reply.or(sender);
         }
     }
 

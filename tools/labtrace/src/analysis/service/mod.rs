@@ -97,8 +97,12 @@ impl<'a> Case<'a> {
     fn show_reply(&mut self, reply: usize, remark: &str) {
         let trace = self.trace;
         let (name, text) = (self.name(reply), abridged(&trace.events[reply].text, 24));
-        self.show(format!("with which {name} chose the reply {text}{remark}"), result_sender(trace, reply));
-        self.show(format!("with which {name} replied {text}{remark}"), end_of_handler(trace, reply));
+        for (verb, end) in
+            [("chose the reply", result_sender(trace, reply)), ("replied", end_of_handler(trace, reply))]
+        {
+            let title = format!("with which {name} {verb} {text}{remark}");
+            self.explanation.evidence.extend(end.map(|end| Evidence::up_to_reply(title, end)));
+        }
     }
 
     /// Adds what the state machine ran for a delivery. `remark` completes the title.

@@ -8,17 +8,20 @@ use crate::steps::SiteKind;
 use crate::syntax::StatementKind;
 
 impl CallOutline {
-    /// The rows that a report shows: those of the calls in progress, and of the helpers that wrote a field or made the last
-    /// decision. Routine rows and earlier iterations are left out, but an exit, or the first row of a branch, keeps its condition.
+    /// The rows that a report shows: those of the calls in progress, and of the helpers that wrote a field, made the last
+    /// decision, or computed the reply. Routine rows and earlier iterations are left out, but an exit, or the first row of a branch,
+    /// keeps its condition.
     pub(crate) fn shown(&self) -> BTreeSet<usize> {
         let running = self.running_callers();
         let deciding = self.deciding_rows();
+        let sources = self.sources_of_reply();
         let mut shown: BTreeSet<usize> = self.essential().flat_map(|row| self.stack(row)).collect();
         for (index, row) in self.rows.iter().enumerate() {
             let is_open = row.caller.is_none_or(|caller| {
                 let has_decided = deciding.contains(&caller) && !self.is_operand(index, caller);
+                let is_source = sources.contains(&caller) && row.returns_value && !self.is_getter(index);
                 shown.contains(&caller)
-                    && (running.contains(&caller) || has_decided || self.is_in_writer(index))
+                    && (running.contains(&caller) || has_decided || is_source || self.is_in_writer(index))
             });
             if is_open && !self.is_routine(index) && !self.is_repeated_later(index) {
                 shown.insert(index);
@@ -96,6 +99,11 @@ impl CallOutline {
         has_operands && !self.rows[row].is_decision() && self.siblings(row).count() == 1
     }
 
+    /// True for the only row of a helper, if neither it nor any of its own helpers decides anything.
+    fn is_getter(&self, row: usize) -> bool {
+        self.within(row).all(|inner| !self.rows[inner].is_decision() && self.siblings(inner).count() == 1)
+    }
+
     /// True if the call to which `row` belongs has written a field, perhaps through a helper. The field need not be watched.
     fn is_in_writer(&self, row: usize) -> bool {
         let mut rows = self.siblings(row).flat_map(|sibling| &self.rows[self.within(sibling)]);
@@ -138,5 +146,24 @@ impl CallOutline {
             definitions.extend(self.earlier(row).find(binds).filter(|&other| !self.is_routine(other)));
         }
         definitions
+    }
+
+    /// The row that replied, and those that its value comes from, through variables and the results of helpers.
+    fn sources_of_reply(&self) -> BTreeSet<usize> {
+        let mut sources = BTreeSet::new();
+        let mut pending: Vec<usize> = self.reply.into_iter().collect();
+        while let Some(row) = pending.pop() {
+            if !sources.insert(row) {
+                continue;
+            }
+            pending.extend(self.definitions(row));
+            for inner in self.within(row) {
+                let OutlineRow { caller, returns_value, .. } = self.rows[inner];
+                if caller == Some(row) && returns_value && self.siblings(inner).next_back() == Some(inner) {
+                    pending.push(inner);
+                }
+            }
+        }
+        sources
     }
 }

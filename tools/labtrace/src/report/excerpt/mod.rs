@@ -35,6 +35,9 @@ pub struct CallOutline {
     pub rows: Vec<OutlineRow>,
     /// The row that the report is about, such as a write or a panic.
     pub key: Option<usize>,
+    /// The row that returned or sent the value that the check has rejected.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reply: Option<usize>,
     /// The row at which the outline ends. Only those of its helpers follow.
     pub end: usize,
     /// The last condition on the way to the key, or else to the end.
