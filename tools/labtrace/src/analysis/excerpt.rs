@@ -11,7 +11,7 @@ use super::question::Question;
 use super::stack;
 use crate::execution::{SourceFile, function_at, split};
 use crate::report::{Annotation, CallOutline, Excerpt, OutlineFile, OutlineRow, Row, Section, SectionKind};
-use crate::steps::{Frame, SiteKind, Step};
+use crate::steps::{Frame, Step};
 use crate::trace::Trace;
 
 /// The number of rows that are stored, apart from the essential ones and their callers: the last ones.
@@ -301,11 +301,8 @@ impl Tree<'_> {
     /// What distinguishes one execution of a statement from another: its outcomes, and whether it changed anything.
     fn path(&self, node: usize) -> impl Ord {
         let Node { row, statement, branch, .. } = &self.nodes[node];
-        let conditions =
-            row.values.iter().filter(|value| matches!(value.site.kind, SiteKind::Condition | SiteKind::Arm));
-        let outcomes: Vec<_> = conditions.map(|value| (value.site.span, &value.text)).collect();
         let has_changes = self.within(node).any(|node| !node.row.changes.is_empty());
-        (row.caller, *statement, *branch, outcomes, has_changes)
+        (row.caller, *statement, *branch, row.outcomes(), has_changes)
     }
 
     /// The statement with which a node's work ended. If it has handed that work to a helper, as in `self.count_vote(voter);`,

@@ -30,7 +30,32 @@ impl CallOutline {
                 }
             }
         }
+        self.close_repeated_calls(&mut shown);
         shown
+    }
+
+    /// Leaves one call open of those that took the same path through a function: the first, unless the report is about another.
+    fn close_repeated_calls(&self, shown: &mut BTreeSet<usize>) {
+        let essential: BTreeSet<usize> = self.essential().flat_map(|row| self.stack(row)).collect();
+        let mut paths: BTreeSet<_> = essential.iter().map(|&row| self.path_of_call(row)).collect();
+        for first in (0..self.rows.len()).filter(|&row| self.earlier(row).next().is_none()) {
+            let is_open = self.siblings(first).any(|row| shown.contains(&row));
+            let is_essential = self.siblings(first).any(|row| essential.contains(&row));
+            if is_open && !is_essential && !paths.insert(self.path_of_call(first)) {
+                for row in self.siblings(first).flat_map(|row| self.within(row)) {
+                    shown.remove(&row);
+                }
+            }
+        }
+    }
+
+    /// The statements of the call to which `row` belongs and of its helpers, with the outcomes of their decisions.
+    fn path_of_call(&self, row: usize) -> impl Ord {
+        let mut path = Vec::new();
+        for row in self.siblings(row).flat_map(|sibling| &self.rows[self.within(sibling)]) {
+            path.push((row.function, row.line, row.outcomes()));
+        }
+        path
     }
 
     /// A row, the one that called its function, and so on.

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 pub(super) use self::text::OutlineText;
 use super::listing::Annotation;
 use crate::steps::SiteKind;
-use crate::syntax::{StatementKind, Syntax};
+use crate::syntax::{Span, StatementKind, Syntax};
 
 /// A call, from its entry to the statement that a report is about.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -111,9 +111,16 @@ impl OutlineRow {
         self.syntax.as_ref().map_or(StatementKind::Other, |syntax| syntax.kind)
     }
 
+    /// The outcome of each of its conditions and arms.
+    pub(crate) fn outcomes(&self) -> Vec<(Span, &str)> {
+        let decided =
+            self.values.iter().filter(|value| matches!(value.site.kind, SiteKind::Condition | SiteKind::Arm));
+        decided.map(|value| (value.site.span, value.text.as_str())).collect()
+    }
+
     /// True for a condition or a `match`.
     fn is_decision(&self) -> bool {
-        self.values.iter().any(|value| matches!(value.site.kind, SiteKind::Condition | SiteKind::Arm))
+        !self.outcomes().is_empty()
     }
 
     pub(crate) fn is_condition(&self) -> bool {
