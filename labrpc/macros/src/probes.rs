@@ -24,6 +24,8 @@ pub(crate) struct Probes {
     /// True inside a closure that has no stack frame of its own, and so no probes.
     pub(crate) is_muted: bool,
     aliases: Aliases,
+    /// The statements that are `while` loops with a probe in their condition.
+    probed_loops: Vec<usize>,
 }
 
 pub(crate) fn insert(signature: &Signature, body: &mut Block, is_implicit: bool) {
@@ -188,7 +190,9 @@ impl Probes {
             _ if patterns.is_empty() && !is_constant => &mut repeat.cond,
             _ => return,
         };
-        if let Some(probe) = self.current.zip(extent).map(|(index, extent)| probe(index, extent)) {
+        if let Some((index, extent)) = self.current.zip(extent) {
+            let probe = probe(index, extent);
+            self.probed_loops.push(index);
             **test = Expr::Verbatim(quote!((#probe, #test).1));
         }
     }
@@ -319,6 +323,7 @@ impl VisitMut for Probes {
             let (mut statement, mut taps) = (rest.remove(0), Vec::new());
             let extent = Extent::of(&statement).filter(|_| !matches!(statement, Stmt::Item(_)));
             let syntax = Syntax::of_statement(&statement);
+            let index = self.table.statements.len();
             let probe = self.statement(extent, syntax, |probes| match &mut statement {
                 Stmt::Local(local) => taps = probes.local(local, &rest),
                 // A tap would silence the warning about `a == b;`.
@@ -326,7 +331,10 @@ impl VisitMut for Probes {
                 other => probes.visit_stmt_mut(other),
             });
             let semicolon = extent.map(|extent| syn::token::Semi { spans: [extent.first.start().into()] });
-            block.stmts.extend(probe.map(|probe| Stmt::Expr(probe, semicolon)));
+            // A second probe would count the first iteration twice.
+            if !self.probed_loops.contains(&index) {
+                block.stmts.extend(probe.map(|probe| Stmt::Expr(probe, semicolon)));
+            }
             block.stmts.push(statement);
             block.stmts.extend(taps);
         }

@@ -94,6 +94,39 @@ impl Server {
         vec![first; 3]
     }
 
+    fn yields(&self, times: usize) {
+        for _ in 0..times {
+            std::hint::spin_loop();
+        }
+    }
+
+    fn counts_down(&self, mut left: usize) {
+        while left > 0 {
+            left -= 1;
+        }
+    }
+
+    fn hint(&self, index: u64) -> u64 {
+        let first = index / 2;
+        first + 1
+    }
+
+    fn rejects(&self) -> (bool, u64) {
+        let hint = self.hint(6);
+        if hint > 9 {
+            return (true, 0);
+        }
+        let is_late = self.state.lock().term > 9;
+        (is_late, hint)
+    }
+
+    fn locks_twice(&self) {
+        let mut guard = self.state.lock();
+        guard.lock(1);
+        guard.lock(2);
+        println!("locked");
+    }
+
     fn lock_all(&self) {
         let mut guard = self.state.lock();
         for key in 0..2 {
@@ -217,6 +250,30 @@ fn the_helpers_that_wrote_or_decided_are_opened_and_an_exit_keeps_its_condition(
             "votes >= needed 2 >= 2 is true"
         ]
     );
+}
+
+#[test]
+fn the_helper_that_computed_the_result_is_opened() {
+    assert_eq!(
+        rows(|server| _ = server.rejects())[..3],
+        ["let hint = self.hint(6) hint = 4", "let first = index / 2 first = 3", "first + 1"]
+    );
+}
+
+#[test]
+fn a_body_appears_once_for_calls_that_took_one_path() {
+    assert_eq!(
+        rows(Server::locks_twice)[..3],
+        ["guard.lock(1)", "self.locked.push(key) locked[0] = 1", "guard.lock(2) locked[1] = 2"]
+    );
+}
+
+#[test]
+fn a_loops_count_is_exact_or_a_lower_bound() {
+    let text = |call| rows(call).join("\n");
+    assert!(text(|server| server.yields(4)).contains("spin_loop() last of 4 times"));
+    assert!(text(|server| server.counts_down(3)).contains("last of 3 times"));
+    assert!(text(|server| server.yields(5_000)).contains("+ times"));
 }
 
 #[test]

@@ -31,10 +31,11 @@ pub(super) fn section(
             let (mut steps, is_whole) = call(trace, evidence.key.unwrap_or(end), end);
             let root = entry(trace, &steps, evidence.key.unwrap_or(end), end);
             steps.retain(|(_, step)| step.is_within(root));
+            let has_gap = steps.iter().any(|(at, _)| trace.execution.steps[&at.activation].omitted > 0);
             let (outline, focus) = outline(trace, question, evidence, root, &steps)?;
             (
                 Some(stack::call(trace, root, ARGUMENT_WIDTH)),
-                CallOutline { is_partial: !is_whole, ..outline },
+                CallOutline { is_partial: !is_whole || has_gap, ..outline },
                 Some(focus),
             )
         }

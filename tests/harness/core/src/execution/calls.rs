@@ -198,13 +198,6 @@ impl ExecutionRecorder {
             after: self.execution.origins.len(),
             values: Vec::new(),
         };
-        // A `while` loop has a probe of its own, and one in its condition.
-        steps.list.pop_if(|last| {
-            last.statement == statement
-                && last.values.is_empty()
-                && last.after == step.after
-                && Arc::ptr_eq(&last.frame, &step.frame)
-        });
         if steps.list.len() == STEPS_MAX {
             steps.omitted += steps.list.drain(STEPS_MAX / 2..STEPS_MAX * 3 / 4).len();
         }

@@ -42,7 +42,7 @@ pub struct CallOutline {
     pub end: usize,
     /// The last condition on the way to the key, or else to the end.
     pub decision: Option<usize>,
-    /// True if the beginning of the call was not recorded.
+    /// True if some of the call's steps were not recorded.
     pub is_partial: bool,
 }
 
