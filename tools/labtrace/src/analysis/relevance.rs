@@ -323,7 +323,7 @@ impl HistoryBuilder<'_> {
                     if let Outline::Append { term, entries, commit } = &**request
                         && entries.is_empty()
                     {
-                        return format!("{from} {to} {term} {commit}");
+                        return format!("{from} {to} {term} {} {commit}", entries.previous);
                     }
                 }
                 _ => {}
