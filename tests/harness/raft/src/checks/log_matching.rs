@@ -227,8 +227,7 @@ impl ObservedEntries {
             rule::OWN_INDEXES,
             format!("S{by} has {command:?} only at index {place}, where it was observed earlier"),
             format!(
-                "S{by} has {command:?} as entry {index} of term {term}, but that command is entry \
-                 {place}.\nIn AppendEntries, the first entry has index prev_log_index + 1."
+                "S{by} has {command:?} as entry {index} of term {term}, but that command is entry {place}"
             ),
         ))
     }
