@@ -1,5 +1,6 @@
 //! Formats a serializable value as a derived `Debug` would, so that it can be watched without one.
 
+use std::any::type_name;
 use std::fmt::{self, Debug, Display, Formatter};
 
 use serde::ser::{self, Serialize, Serializer};
@@ -106,6 +107,16 @@ impl<'a, 'b> Serializer for Printer<'a, 'b> {
         self.open("", "[", "]")
     }
 
+    /// To serde, a set is a sequence. Only its type's name tells them apart; if that is unfamiliar, it appears as a list.
+    fn collect_seq<I: IntoIterator<Item: Serialize>>(self, elements: I) -> fmt::Result {
+        let is_set = type_name::<I>().split('<').next().is_some_and(|name| name.ends_with("Set"));
+        let mut compound = if is_set { self.open("", "{", "}")? } else { self.serialize_seq(None)? };
+        for element in elements {
+            compound.item(None, &element)?;
+        }
+        compound.out.write_str(compound.close)
+    }
+
     /// To serde, an array is a tuple.
     fn serialize_tuple(self, _: usize) -> Opened<'a, 'b> {
         self.open("", "[", "]")
@@ -170,5 +181,20 @@ impl ser::SerializeMap for Compound<'_, '_> {
 
     fn end(self) -> fmt::Result {
         self.out.write_str(self.close)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::{BTreeSet, HashSet, VecDeque};
+
+    use super::*;
+
+    #[test]
+    fn only_a_set_has_braces() {
+        let sets = vec![BTreeSet::from([1, 3]), BTreeSet::new()];
+        assert_eq!(format!("{:?}", Serialized(sets)), "[{1, 3}, {}]");
+        assert_eq!(format!("{:?}", Serialized(HashSet::from([7]))), "{7}");
+        assert_eq!(format!("{:?}", Serialized(VecDeque::from([7]))), "[7]");
     }
 }
