@@ -49,6 +49,11 @@ impl<'a> Case<'a> {
 
     fn wrong_reply(&mut self, observed: &Observation<'a>) {
         let (trace, event) = (self.trace, observed.event);
+        self.life.abnormal = Some(event);
+        if let Some((copy, differences)) = observed.copy_without_result() {
+            self.explanation.copy = copies::section(self.replicas, &copy, &differences);
+            return self.wrong_copy(&copy);
+        }
         match self.replicas.behind(event) {
             Some(entry) => {
                 self.show_reply(event, "");
@@ -56,7 +61,6 @@ impl<'a> Case<'a> {
             }
             None => self.show_reply(event, ", without applying an entry for it"),
         }
-        self.life.abnormal = Some(event);
         // The last write that any server had acknowledged shows what the reply should have been.
         let is_write = |&other: &usize| {
             trace.reply(other).is_some_and(Reply::is_success)

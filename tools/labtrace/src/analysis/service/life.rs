@@ -72,10 +72,16 @@ impl Life {
                 .insert(event, (Line { what, at: trace.events[event].at, ..trace.line(*send) }, Vec::new()));
             events.extend(delivery.iter().chain(reply));
         }
-        let start = self.abnormal.and_then(|event| replicas.since_start(replicas.before(event)?).last());
-        events.extend(
-            start.map(|start| start.event).filter(|start| events.first().is_some_and(|first| first < start)),
-        );
+        if let Some(last) = self.abnormal.and_then(|event| replicas.before(event)) {
+            // The state has passed through these since the first event that is shown.
+            let start = replicas.since_start(last).last();
+            let installed = replicas.since_start(last).find(|delivery| delivery.input == Input::Snapshot);
+            for copy in start.into_iter().chain(installed) {
+                if events.first().is_some_and(|&first| first < copy.event) {
+                    events.insert(copy.event);
+                }
+            }
+        }
         blocks.extend(events.into_iter().map(|event| (event, self.block(replicas, event))));
         let rows = blocks.into_iter().flat_map(|(event, (line, changes))| {
             let line = Line { is_marked: Some(event) == self.abnormal, ..line };
@@ -145,7 +151,7 @@ impl Life {
         let what = match input {
             Input::Start if *index == 0 => "restarts".into(),
             Input::Start => format!("restarts, with a snapshot up to entry {index}"),
-            Input::Snapshot => format!("receives a snapshot up to entry {index}"),
+            Input::Snapshot => format!("installs a snapshot up to entry {index}"),
             Input::Entry(None) => format!("applies entry {index}, whose request is unknown"),
             Input::Entry(id) => other(*id).map_or(format!("applies it as entry {index}"), |request| {
                 format!("applies entry {index}, {request}")

@@ -258,6 +258,21 @@ impl<'a> Observation<'a> {
         copy.map(|(copy, _)| copy).or(step.cloned())
     }
 
+    /// For a retried request, the latest copy that differs in what its first entry has stored, such as its result.
+    pub(super) fn copy_without_result(&self) -> Option<(Link<'a>, Vec<Difference<'a>>)> {
+        let id = self.replicas.trace.request_id(self.event)?;
+        let links = &self.lineage.links;
+        let first = links.iter().position(|link| link.delivery.request() == Some(id))?;
+        let written: Vec<&Write> =
+            self.replicas.effects(links[first].delivery).flat_map(|(_, writes)| writes).collect();
+        if written.is_empty() {
+            return None;
+        }
+        let (copy, differences) = self.damaging_copy(links.last()?, &written)?;
+        let is_later = links[first..].iter().any(|link| link.delivery.event == copy.delivery.event);
+        is_later.then_some((copy, differences))
+    }
+
     /// The links up to `last`, latest first.
     pub(super) fn back_from(&self, last: &Link<'_>) -> impl Iterator<Item = &Link<'a>> {
         self.lineage.links.iter().rev().skip_while(|link| link.delivery.event != last.delivery.event)
