@@ -15,6 +15,7 @@ pub const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// One client's or controller's access to the configuration store and the groups.
 pub struct Remote {
+    /// A client runs one operation at a time. If several threads share it, put it in a `Mutex`.
     store: labkv::Client,
     groups: Directory,
     /// The last known leader of each group.

@@ -115,6 +115,7 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     let mut service = service::explain(trace, question, nodes[0]);
     let (life, copy) =
         service.as_mut().map_or((None, None), |service| (service.life.take(), service.copy.take()));
+    let misuse = service.as_mut().and_then(|service| service.anomaly.take());
     // A request's life says all that matters about a wrong result.
     let has_tables = life.is_none() || question.symptom == Symptom::Timeout;
     let reported_causes = if life.is_none() { &chain[..] } else { &[] };
@@ -174,13 +175,11 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         .filter(|section| !section.rows.is_empty());
     let notes =
         trace.omissions().iter().map(|omission| Section::new(SectionKind::Note, omission, Vec::new()));
+    let mut anomalies =
+        anomalies::anomalies(trace, group.unwrap_or(cluster).nodes(), moment.at, !question.is_action);
+    anomalies.extend(misuse);
     Analysis {
-        anomalies: anomalies::anomalies(
-            trace,
-            group.unwrap_or(cluster).nodes(),
-            moment.at,
-            !question.is_action,
-        ),
+        anomalies,
         sections: setup::setup(trace, moment.at).into_iter().chain(tables).chain(notes).collect(),
         events,
         chain,

@@ -29,7 +29,7 @@ impl Writer {
                         last_sent: event.at,
                         sends: 0,
                         has_reply: false,
-                        is_served: false,
+                        served_at: None,
                     });
                     list.len() - 1
                 });
@@ -39,7 +39,9 @@ impl Writer {
             ServiceMessage::Reply(reply) => {
                 if let Some(&id) = by_call.get(&message.call) {
                     list[id].has_reply = true;
-                    list[id].is_served |= reply.is_success();
+                    if reply.is_success() {
+                        list[id].served_at.get_or_insert(event.at);
+                    }
                     replies.insert(serial, reply);
                 }
             }
@@ -68,6 +70,21 @@ impl Trace {
         self.requests.replies.get(&self.sources.get(event)?.serial)
     }
 
+    /// Another request with the same client ID and a higher sequence number, which was served while its client kept
+    /// sending the request `id` without any success.
+    pub(crate) fn overtaking_request(&self, id: RequestId) -> Option<RequestId> {
+        let stuck = &self.requests.list[id];
+        let (client, number) = stuck.request.session?;
+        if stuck.served_at.is_some() {
+            return None;
+        }
+        self.requests.list.iter().position(|other| {
+            other.client == stuck.client
+                && other.request.session.is_some_and(|session| session.0 == client && session.1 > number)
+                && other.served_at.is_some_and(|at| stuck.first_sent < at && at < stuck.last_sent)
+        })
+    }
+
     /// Describes the oldest request that a client is still retrying in vain at time `at`, and makes that client the
     /// subject of the report.
     #[doc(hidden)]
@@ -75,7 +92,7 @@ impl Trace {
         let SentRequest { text, client, first_sent, sends, .. } = self.requests.list.iter().find(|sent| {
             // A test may be dropping the other requests on purpose.
             sent.has_reply
-                && !sent.is_served
+                && sent.served_at.is_none()
                 && sent.first_sent + STUCK_AFTER <= sent.last_sent
                 && at <= sent.last_sent + STUCK_AFTER / 4
         })?;

@@ -61,7 +61,8 @@ pub(crate) struct SentRequest {
     last_sent: Duration,
     sends: usize,
     has_reply: bool,
-    is_served: bool,
+    /// When a server first replied with success.
+    served_at: Option<Duration>,
 }
 
 /// All requests since the start of a run, even if their events have been dropped.

@@ -73,7 +73,7 @@ pub(super) fn encoding(
 }
 
 /// The step of a send, which may be in code that is not traced.
-fn sending(trace: &Trace, event: usize) -> Option<Position> {
+pub(super) fn sending(trace: &Trace, event: usize) -> Option<Position> {
     step_of_event(trace, event).or_else(|| step_before(trace, event))
 }
 

@@ -34,6 +34,8 @@ use crate::variables::{Update, abridged};
 pub(super) struct Explanation {
     /// Most direct first.
     pub(super) evidence: Vec<Evidence>,
+    /// A sentence about a client that has broken its contract.
+    pub(super) anomaly: Option<String>,
     pub(super) copy: Option<Section>,
     /// The life of the offending request, which replaces the other events.
     pub(super) life: Option<Section>,

@@ -9,7 +9,7 @@ use crate::analysis::evidence::waiting_thread;
 use crate::analysis::focus::exchange;
 use crate::analysis::threads::{Obstacle, obstacle, pending_since};
 use crate::execution::WaitKind;
-use crate::requests::Reply;
+use crate::requests::{Reply, RequestId};
 
 /// The number of a client's last sends that count as recent.
 const RECENT_SENDS: usize = 24;
@@ -54,6 +54,13 @@ impl Case<'_> {
             return None;
         }
         self.life.request = id.filter(|_| !is_served && trace.is_server(receiver(send)));
+        if is_client
+            && let Some(stuck) = id
+            && let Some(other) = trace.overtaking_request(stuck)
+        {
+            self.concurrent_operations(node, stuck, other);
+            return Some(());
+        }
         match waiting {
             Some(Obstacle::Pending(wait))
                 if replies.first().is_none_or(|&reply| reply < send) && handler.is_some() =>
@@ -81,6 +88,25 @@ impl Case<'_> {
             },
         }
         Some(())
+    }
+
+    /// The client on `node` has had the request `other` served while it was still sending `stuck`. Shows both callers.
+    fn concurrent_operations(&mut self, node: usize, stuck: RequestId, other: RequestId) {
+        let trace = self.trace;
+        let name = &trace.names[node];
+        let text = |id: RequestId| &trace.requests.list[id].text;
+        self.explanation.anomaly = Some(format!(
+            "{name} had two operations of one client in progress: {} overtook {}. A server may reject the older one \
+             forever, so threads that share a client need a lock.",
+            text(other),
+            text(stuck)
+        ));
+        for id in [stuck, other] {
+            if let Some(send) = (0..self.end).find(|&event| trace.sent_request(event) == Some(id)) {
+                self.explanation.suspects.push(send);
+                self.show(format!("with which {name} sent {}", text(id)), code::sending(trace, send));
+            }
+        }
     }
 
     /// Returns true if a server accounts for these rejections, so that the client is right to retry.
