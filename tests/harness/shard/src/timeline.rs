@@ -21,6 +21,16 @@ const LINES_BEFORE: usize = 4;
 /// The number of changes to the network that are shown.
 const NETWORK_CHANGES: usize = 2;
 
+/// The calls with which one request was sent to one group.
+#[derive(Default)]
+struct Attempts {
+    count: usize,
+    /// True unless the last one has succeeded.
+    is_open: bool,
+    /// The servers that gave each answer, once for each call.
+    answers: BTreeMap<&'static str, Vec<NodeId>>,
+}
+
 /// Keeps only the first and the last of a step that was retried many times. Also returns how often it occurred, by the time and
 /// the node of the last.
 fn without_retries<'a>(notes: &[&'a Note]) -> (Vec<&'a Note>, BTreeMap<(Duration, NodeId), usize>) {
@@ -152,33 +162,47 @@ impl CallLog {
     }
 
     /// Describes the requests that a client or controller has sent since the call with ID `since`. Also returns the
-    /// shard that its last request targeted.
+    /// shard that they concern: the one with the most retried request that is still open, or else the last.
     pub(super) fn attempts(&self, by: NodeId, since: u64) -> (String, Option<ShardId>) {
         let calls = self.calls.borrow();
-        let (mut reads, mut shard, mut counts) = (0, None, BTreeMap::<_, BTreeMap<_, Vec<NodeId>>>::new());
+        let mut reads = 0;
         let mut has_asked = false;
+        let mut last_shard = None;
+        let mut is_reading = false;
+        let mut requests: BTreeMap<_, Attempts> = BTreeMap::new();
         for call in calls.range(since..).map(|(_, call)| call).filter(|call| call.by == by) {
-            let (what, of) = match &call.asked {
+            let is_ok = matches!(call.answer, Some(Answer::Ok | Answer::Executed));
+            let (what, shard) = match &call.asked {
                 Asked::List(_) => {
                     has_asked = true;
-                    reads += usize::from(call.answer == Some(Answer::Ok));
+                    is_reading = !is_ok;
+                    reads += usize::from(is_ok);
                     continue;
                 }
                 Asked::Operation(args) => ("it".into(), shard_of(&args.key)),
                 Asked::MoveRequest(request) => (request.to_string(), request.shard),
                 Asked::Transaction(request) => (self.request_text(request), request.shard),
             };
-            // A controller finishes one shard before the next, but a coordinator returns to the same ones.
-            if shard.replace(of) != Some(of) && self.transactions.is_none() {
-                counts.clear();
-            }
+            last_shard = Some(shard);
+            is_reading = false;
             let group = self.group_of(call.to).expect("these requests are sent only to groups");
-            let answers = counts.entry((what, group)).or_default();
-            answers.entry(call.answer.map_or("no reply", Answer::name)).or_default().push(call.to);
+            let attempts = requests.entry((what, group, shard)).or_default();
+            attempts.count += 1;
+            attempts.is_open = !is_ok;
+            attempts.answers.entry(call.answer.map_or("no reply", Answer::name)).or_default().push(call.to);
         }
+        let open = requests.iter().filter(|(_, attempts)| attempts.is_open);
+        let shard = match open.max_by_key(|(_, attempts)| attempts.count) {
+            // A coordinator's requests belong together, whichever shards they go to.
+            _ if self.transactions.is_some() => last_shard,
+            Some(((_, _, shard), _)) => Some(*shard),
+            None if is_reading => None,
+            None => last_shard,
+        };
+        requests.retain(|(_, _, own), _| self.transactions.is_some() || Some(*own) == shard);
         let name = self.actor(by);
         let mut text = String::new();
-        for ((what, group), answers) in counts {
+        for ((what, group, _), Attempts { answers, .. }) in requests {
             let answers = Vec::from_iter(answers.iter().map(|(answer, from)| {
                 let servers =
                     Vec::from_iter(BTreeSet::from_iter(from).into_iter().map(|&node| self.name(node)));
