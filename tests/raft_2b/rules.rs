@@ -451,7 +451,7 @@ fn claimed_last(script: &mut Script, after: Term, first: EntryId) -> EntryId {
     let last = last_log_entry(&args);
     if last == NO_ENTRY {
         let has_first = script.append_entries(1, append(args.term + 10, 1, first, &[], 0)).success;
-        script.expect(
+        script.expect_of_last_request(
             rule::CANDIDATE_NAMES_LAST,
             "S0's RequestVote carries the index and term of its last entry",
             !has_first,

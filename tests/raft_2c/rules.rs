@@ -89,16 +89,17 @@ pub(super) fn term_survives(test: Graded) {
         script.replicate(1, append(10, 1, NO_ENTRY, &[10], 0));
         script.restart();
         let (term, _) = script.get_state();
-        let reply = script.append_entries(2, heartbeat(9, 2));
         script.expect(
             rule::TERM_NEVER_FALLS,
-            "after a crash, S0 is in term 10 or higher, and rejects a leader of term 9",
-            term >= 10 && !reply.success,
-            format_args!(
-                "S0 received an entry of term 10; after a crash it was in term {term}, and {} a leader of \
-                 term 9",
-                if reply.success { "accepted" } else { "rejected" }
-            ),
+            "after a crash, S0 is in term 10 or higher",
+            term >= 10,
+            format_args!("S0 received an entry of term 10; after a crash, it was in term {term}"),
+        );
+        script.expect(
+            rule::OLD_TERM_REJECTED,
+            "S0 rejects a leader of term 9",
+            !script.append_entries(2, heartbeat(9, 2)).success,
+            format_args!("after a crash, S0 was in term {term}, but accepted a heartbeat of term 9"),
         );
         terms::on_each_path(script);
     });

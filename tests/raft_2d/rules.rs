@@ -15,7 +15,7 @@ use harness::{
     Script, append, command, entry_id, heartbeat, index_of, rule, snapshot, terms_of, vote_request_with,
 };
 use labgrading::Class;
-use labraft::{ApplyMsg, EntryId, InstallSnapshotArgs, Term};
+use labraft::{ApplyMsg, EntryId, InstallSnapshotArgs, PersistentState, Term};
 use labrpc::{Leg, Moment, Request};
 
 /// The expected behaviour, the preceding entry, the entries' terms, and whether the server must accept the entries.
@@ -190,17 +190,23 @@ fn check_old_snapshot_after_restart(script: &Script) {
     script.install_snapshot(1, snapshot(term, 1, entry_id(5, 3)));
     script.sleep(Duration::from_millis(50));
     let covered = script.disk().last_included.index;
-    let older: Vec<usize> = script.applied().iter().map(index_of).filter(|&index| index < 7).collect();
-    script.expect(
-        rule::SERVICE_NEVER_GOES_BACK,
-        "S0, restarted with a snapshot up to entry 7, ignores one up to entry 5",
-        covered == 7 && script.disk_snapshot() == before && older.is_empty(),
-        format_args!(
-            "S0, which had a snapshot up to entry 7, now has one up to entry {covered}, and its service \
-             received {}",
-            if older.is_empty() { "nothing older".into() } else { format!("entries {older:?} again") }
-        ),
+    let rule = rule::SERVICE_NEVER_GOES_BACK;
+    let expected = "S0, restarted with a snapshot up to entry 7, ignores one up to entry 5";
+    script.expect_of_save(
+        rule,
+        expected,
+        covered == 7,
+        format_args!("S0, which had a snapshot up to entry 7, now has one up to entry {covered}"),
     );
+    script.expect_of_save(
+        rule,
+        expected,
+        script.disk_snapshot() == before,
+        "S0's snapshot still ends with entry 7, but its bytes have changed",
+    );
+    if let Some(older) = script.applied().iter().find(|message| index_of(message) < 7) {
+        script.fail_on_applied(older, rule, expected, format_args!("S0's service received {older:?} again"));
+    }
 }
 
 /// Like AppendEntries, snapshots from the current leader reset the election timer, even if they contain nothing new.
@@ -236,7 +242,7 @@ pub(super) fn snapshot_keeps_suffix(test: Graded) {
             last == 6,
             format_args!("S0's disk has {disk:?}"),
         );
-        check_last(script, rule::SUFFIX_STAYS, entry_id(6, 3));
+        check_last_installed(script, rule::SUFFIX_STAYS, &disk, entry_id(6, 3));
     });
 }
 
@@ -248,7 +254,8 @@ pub(super) fn snapshot_replaces_log(test: Graded) {
         script.replicate(1, append(old, 1, NO_ENTRY, &[old; 6], 0));
         script.install_snapshot(2, snapshot(4, 2, entry_id(4, 2)));
         script.wait_applied(1);
-        let kept = terms_of(&script.disk());
+        let disk = script.disk();
+        let kept = terms_of(&disk);
         script.expect(
             rule::CONFLICTING_LOG_REPLACED,
             format_args!(
@@ -260,7 +267,7 @@ pub(super) fn snapshot_replaces_log(test: Graded) {
                  leader may not have"
             ),
         );
-        check_last(script, rule::CONFLICTING_LOG_REPLACED, entry_id(4, 2));
+        check_last_installed(script, rule::CONFLICTING_LOG_REPLACED, &disk, entry_id(4, 2));
     });
 }
 
@@ -388,13 +395,22 @@ pub(super) fn old_leaders_snapshot(test: Graded) {
     test.with_script(3, |script| {
         script.replicate(1, append(5, 1, NO_ENTRY, &[5], 0));
         let reply = script.install_snapshot(2, snapshot(4, 2, entry_id(10, 4)));
-        script.sleep(Duration::from_millis(100));
         script.expect(
             rule::OLD_TERMS_SNAPSHOT_REJECTED,
-            "S0, in term 5, ignores a snapshot sent in term 4",
-            reply.term >= 5 && script.applied().is_empty(),
-            format_args!("S0 replied with term {} and applied {:?}", reply.term, script.applied()),
+            "S0 replies with its own term, 5, so that the stale leader steps down",
+            reply.term >= 5,
+            format_args!("S0, in term 5, replied with term {} to a snapshot sent in term 4", reply.term),
         );
+        script.sleep(Duration::from_millis(100));
+        if let Some(message) = script.applied().first() {
+            let rule = rule::OLD_TERMS_SNAPSHOT_REJECTED;
+            script.reject_last_reply(rule);
+            script.fail(
+                rule,
+                "S0, in term 5, ignores a snapshot sent in term 4",
+                format_args!("S0's service received {message:?}"),
+            );
+        }
         script.append_entries(1, heartbeat(5, 1));
         // A snapshot from term 5 arrives late: S0 is leader in a higher term, or becomes leader while handling it.
         script.stall_over(Leg::Request, "InstallSnapshot", Duration::from_millis(1_500), || {
@@ -459,20 +475,30 @@ fn check_snapshot_sent(script: &mut Script, bytes: &str, term: Term) {
 /// one entry too short and then with a log that is long enough. The replies reveal S0's last entry (Raft 5.4.1).
 fn check_last(script: &Script, rule: Rule, last: EntryId) {
     let EntryId { index, term } = last;
-    let ask = |asked_in, last| script.request_vote(2, vote_request_with(asked_in, 2, last)).vote_granted;
-    let shorter = ask(100, entry_id(index - 1, term));
-    let equal = ask(200, last);
-    let shown = match (shorter, equal) {
-        (false, true) => return,
-        (true, _) => format!(
-            "S0 voted for a candidate whose log ends with entry {} of term {term}, as if its own log ended \
-             there or earlier",
-            index - 1
-        ),
-        (false, false) => format!(
-            "S0 denied its vote to a candidate whose log ends with entry {index} of term {term}, as if its \
-             own log were longer or ended in a higher term"
-        ),
+    let rows = [
+        (100, index - 1, false, "voted for", "ended there or earlier"),
+        (200, index, true, "denied its vote to", "were longer or ended in a higher term"),
+    ];
+    for (asked_in, theirs, is_due, did, as_if) in rows {
+        let reply = script.request_vote(2, vote_request_with(asked_in, 2, entry_id(theirs, term)));
+        if reply.vote_granted != is_due {
+            let does = if is_due { "grants" } else { "denies" };
+            script.fail(
+                rule,
+                format_args!("S0 {does} its vote, because its last entry is {index} of term {term}"),
+                format_args!(
+                    "S0 {did} a candidate whose log ends with entry {theirs} of term {term}, as if its own log {as_if}"
+                ),
+            );
+        }
+    }
+}
+
+/// Like [`check_last`], after InstallSnapshot. If the log on S0's `disk` is right, a wrong vote breaks only the voting rule.
+fn check_last_installed(script: &Script, rule: Rule, disk: &PersistentState, last: EntryId) {
+    let saved = match disk.log.last() {
+        Some(entry) => entry_id(disk.last_included.index + disk.log.len(), entry.term),
+        None => disk.last_included,
     };
-    script.fail(rule, format_args!("S0's last entry is {index} of term {term}"), shown);
+    check_last(script, if saved == last { rule::UP_TO_DATE_VOTE } else { rule }, last);
 }

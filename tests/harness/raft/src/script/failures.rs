@@ -110,7 +110,7 @@ impl Script {
     }
 
     /// Names S0's last reply for the report on a violation of `rule`.
-    pub(super) fn reject_last_reply(&self, rule: Rule) {
+    pub fn reject_last_reply(&self, rule: Rule) {
         let is_reply =
             |event: &Event| event.message().is_some_and(|message| message.way != Direction::Request);
         self.context.reject_event(rule, |event| event.node == node_of(S0).0 as usize && is_reply(event));

@@ -13,6 +13,8 @@ pub(super) const CAUSES: &[Cause] = causes! {
         LEADER_ELECTED: "`voted_for` is not cleared in a new term, or the election timeouts are nearly identical";
         LEADER_ELECTED, STANDS_WITHOUT_LEADER:
             "the timer thread has exited, or something keeps resetting the timer";
+        TIMEOUTS_ARE_RANDOM:
+            "starting an election does not reset the timer, or the timeout is not drawn again for each election";
         REPLY_KEEPS_TIMER:
             "a candidate resets its timer on every reply, or draws a new timeout in each turn of its event loop";
         TIMEOUT_DOES_NOT_GROW:
