@@ -10,7 +10,7 @@ use crate::describe::seconds;
 use crate::event::{Event, EventKind};
 use crate::trace::Trace;
 
-/// If this environment variable is set, a run has no gap.
+/// If this environment variable is set, a run has no gap, and records the values of more statements.
 pub const FULL_TRACE: &str = "LAB_FULL_TRACE";
 
 /// The number of events at either end of the wait that keep their detail.

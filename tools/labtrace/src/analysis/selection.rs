@@ -14,6 +14,9 @@ use crate::trace::Trace;
 /// The number of probes before the failure that are recorded.
 const RECENT_PROBES: usize = 50_000;
 
+/// The same if the user has asked for a full trace.
+const FULL_PROBES: usize = 1_000_000;
+
 /// The number of probes for earlier activations, each of which is the last of its path on its node.
 const EARLIER_PROBES: usize = 20_000;
 
@@ -29,7 +32,7 @@ pub struct Selection {
 }
 
 /// The selection for a run that fails, or without a `question` ends, at time `focus`.
-pub fn select(trace: &Trace, question: Option<Question<'_>>, focus: Duration) -> Selection {
+pub fn select(trace: &Trace, question: Option<Question<'_>>, focus: Duration, is_full: bool) -> Selection {
     let explanation =
         question.and_then(|question| service::explain(trace, question, suspects(trace, question, &[])[0]));
     let mut events = explanation.map(|explanation| explanation.suspects).unwrap_or_default();
@@ -52,7 +55,8 @@ pub fn select(trace: &Trace, question: Option<Question<'_>>, focus: Duration) ->
     };
     let client = trace.execution.activations.iter().rfind(is_waiting).map(|one| one.id);
     suspects.extend(call.into_iter().chain(client).flat_map(|last| activations_up_to(trace, last)));
-    Selection { activations: activations_to_record(trace, focus, suspects), origin }
+    let recent = if is_full { FULL_PROBES } else { RECENT_PROBES };
+    Selection { activations: activations_to_record(trace, focus, suspects, recent), origin }
 }
 
 /// The activations that have handled or produced the first of `events`.
@@ -72,10 +76,17 @@ fn handlers_of(trace: &Trace, events: &[usize]) -> Vec<usize> {
     affordable.collect()
 }
 
-fn activations_to_record(trace: &Trace, focus: Duration, suspects: Vec<usize>) -> BTreeSet<usize> {
+/// `recent` is the number of probes before `focus` that are recorded.
+fn activations_to_record(
+    trace: &Trace,
+    focus: Duration,
+    suspects: Vec<usize>,
+    mut recent: usize,
+) -> BTreeSet<usize> {
     let execution = &trace.execution;
     let before = &execution.activations[..execution.activations.partition_point(|one| one.at <= focus)];
-    let (mut recent, mut earlier, mut paths) = (RECENT_PROBES, EARLIER_PROBES, BTreeSet::new());
+    let mut earlier = EARLIER_PROBES;
+    let mut paths = BTreeSet::new();
     let is_affordable = |activation: &&Activation| {
         let is_last = paths.insert((execution.threads[activation.thread].node, activation.path));
         let budget = if recent > 0 {

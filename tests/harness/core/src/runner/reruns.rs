@@ -124,14 +124,11 @@ pub(super) fn diagnosed(run: RunSpec<'_>, config: Config, recorded: SeedRun, foc
         .as_ref()
         .err()
         .map(|violation| question(violation, trace, run.scenario.style.is_script()));
-    let Selection { activations, origin } = select(trace, question, focus);
+    let is_full = env::var_os(FULL_TRACE).is_some();
+    let Selection { activations, origin } = select(trace, question, focus, is_full);
     let budget = is_watched.then(|| Budget::new(recorded.steps, trace.added_by(focus)).around(origin));
     let is_timeout = question.is_some_and(|question| question.symptom == Symptom::Timeout);
-    let gap = if is_timeout && env::var_os(FULL_TRACE).is_none() {
-        choose_gap(trace, focus)
-    } else {
-        Range::default()
-    };
+    let gap = if is_timeout && !is_full { choose_gap(trace, focus) } else { Range::default() };
     let mut plans = vec![Inspection {
         budget,
         gap: gap.clone(),
