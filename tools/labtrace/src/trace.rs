@@ -149,6 +149,17 @@ impl Trace {
         &self.omissions
     }
 
+    /// The servers that the test plays itself: a script's peers, or all of them if only clients have run the student's code.
+    pub(crate) fn scripted_servers(&self) -> Vec<usize> {
+        let real = &self.execution.nodes;
+        let first = match real.iter().find(|&&node| node > 0) {
+            Some(&node) if !self.is_server(node) => 1,
+            _ if self.is_scripted => 2,
+            _ => return Vec::new(),
+        };
+        (first..=self.servers).filter(|node| !real.contains(node)).collect()
+    }
+
     /// True if a node is a server.
     pub(crate) fn is_server(&self, node: usize) -> bool {
         (1..=self.servers).contains(&node)

@@ -40,6 +40,8 @@
 //! Only a run with groups has `groups`, `stays` and `shard_story`. In such a run, votes and partition bits (`what` 7)
 //! identify servers by their index within the group.
 //!
+//! The optional `scripted` lists the nodes of the servers that the test plays itself.
+//!
 //! `variables.rs` describes the optional `sources` and `variables`, `execution.rs` the optional `execution`, and `steps.rs`
 //! the optional `steps`. The optional `report` has the sections from which `verdict.report` was rendered; see `report/mod.rs`.
 //!
@@ -113,6 +115,9 @@ pub struct TraceFile {
     /// The timeline of the shard involved in the failure, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shard_story: Option<ShardTimeline>,
+    /// The servers that the test plays itself.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    scripted: Vec<usize>,
     texts: Vec<String>,
     events: Columns,
     changes: Changes,
@@ -262,6 +267,7 @@ impl TraceFile {
             groups: trace.groups().collect(),
             stays,
             shard_story,
+            scripted: trace.scripted_servers(),
             texts: texts.into_list(),
             events,
             changes,
