@@ -163,7 +163,7 @@ class Page {
     // If the violation is the arrival of a message, its sender is the suspect.
     const suspects = causesOf(run, this.sent ?? -1).map((event) => run.node[event]);
     const { nodes = [], is_timeout = false } = run.file.diagnosis ?? {};
-    if (is_timeout) byId("threads").setAttribute("open", "");
+    if (is_timeout) set(byId("threads"), { open: true, "data-first": true });
     view.node = nodes.find((node) => run.isServer(node) || run.clients.nodes.includes(node)) ?? suspects.findLast((node) => run.isServer(node)) ?? view.node;
     view.relate();
     this.source.openFailure();

@@ -169,7 +169,7 @@ class Ring {
    * @param {Server} server
    * @param {boolean} isSelected
    */
-  server({ node, name, status, term, votes }, isSelected) {
+  server({ node, name, status, term, votes, isScripted }, isSelected) {
     const attributes = {
       class: `server ${status}`, "data-selected": isSelected, "--term": termColour(term),
       transform: translate(this.centres[node]), pointerdown: () => this.clicks?.node(node),
@@ -182,7 +182,8 @@ class Ring {
       svg("text", { class: term > 999 ? "long-term" : "", y: 11 }, `${words.term} ${term}`),
       svg("rect", { x: -38, y: 26, width: 76, height: 20, rx: 10 }),
       svg("text", { class: "role", y: 36 }, words[status]),
-      ...votes.map((isGranted, voter) =>
+      isScripted ? svg("text", { class: "scripted", y: 59 }, words.scripted) : "",
+      ...(isScripted ? [] : votes).map((isGranted, voter) =>
         svg("circle", { class: "ballot", "data-granted": isGranted, r: 4.5, cx: 12 * voter - 6 * (votes.length - 1), cy: 56 }, svg("title", {}, words.votesReceived))));
   }
 

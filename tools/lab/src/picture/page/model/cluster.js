@@ -68,6 +68,7 @@ class Cluster {
     return {
       id, node, name: run.names[node], status, term, vote, log, covered, commit, applied, variables,
       last: covered + log.length,
+      isScripted: run.file.scripted?.includes(node) ?? false,
       isCutFrom: peers.map((_, peer) => (cutOffFrom & (1 << peer)) !== 0),
       votes: status === "candidate" ? peers.map(hasVoted) : [],
       timer: status === "follower" || status === "candidate" ? this.remainder(id, find("Timer"), moment.time) : 0,

@@ -13,6 +13,7 @@
  * @property {Group[]} [groups]
  * @property {Stay[]} [stays]
  * @property {{shard: number, messages: number[], operations: number[], moments_us: number[]}} [shard_story]
+ * @property {number[]} [scripted]
  * @property {string[]} texts
  * @property {Record<"at" | "node" | "kind" | "other" | "name" | "text" | "link" | "cause" | "first" | "count", number[]>
  *   & {requests: string[], rejections?: number[], facts?: Facts}} events

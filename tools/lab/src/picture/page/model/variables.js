@@ -3,8 +3,9 @@
 
 /**
  * @typedef {{text: string, write: number}} Value `Debug` text, and the write that stored it.
- * @typedef {Value & {owner: string, name: string, meaning: string | null, elements: Map<string, Value>, latest: number}} Variable
- *   The text of a list is `[]`, and that of a map or set is `{}`. `latest` is the last write to any part of it.
+ * @typedef {Value & {owner: string, name: string, meaning: string | null, isConstant: boolean, elements: Map<string, Value>, latest: number}} Variable
+ *   The text of a list is `[]`, and that of a map or set is `{}`. `latest` is the last write to any part of it. A constant
+ *   variable has only its initial value, on every server and in the whole run.
  */
 
 /** The meanings of fields in a trace from before they were recorded. */
@@ -12,6 +13,20 @@ const RELEASED_MEANINGS = new Map(Object.entries({
   role: "Role", current_term: "Term", voted_for: "Vote", commit_index: "Commit", last_applied: "Applied", next_index: "Next",
   match_index: "Match", election_due: "Timer", election_deadline: "Timer", log: "Log",
 }));
+
+/** The most elements that a collection's text has. */
+const LISTED_ELEMENTS_MAX = 20;
+
+/**
+ * A variable's value on one line, with the elements of a collection.
+ * @param {Variable} variable
+ */
+function wholeText({ text, elements }) {
+  if (elements.size === 0) return text;
+  const parts = [...elements].map(([key, value]) => (text === "[]" ? value.text : value.text === "" ? key : `${key}: ${value.text}`));
+  const listed = parts.length > LISTED_ELEMENTS_MAX ? [...parts.slice(0, LISTED_ELEMENTS_MAX), "…"] : parts;
+  return `${text[0]}${listed.join(", ")}${text[1]}`;
+}
 
 class Variables {
   /** @type {Map<number, number[]>[]} The writes, by node and field. */
@@ -22,7 +37,7 @@ class Variables {
   /** @param {TraceFile} file */
   constructor({ variables, sources, names }) {
     this.fields = (variables?.fields ?? []).map((field, place) =>
-      ({ ...field, meaning: variables?.meanings?.length ? variables.meanings[place] : RELEASED_MEANINGS.get(field.name.replace(/.*\./, "")) ?? null }));
+      ({ ...field, isConstant: true, meaning: variables?.meanings?.length ? variables.meanings[place] : RELEASED_MEANINGS.get(field.name.replace(/.*\./, "")) ?? null }));
     this.watching = variables?.watching ?? "off";
     /** The times between which Raft's variables were not recorded. */
     this.gap = variables?.gap_us ?? [0, 0];
@@ -37,7 +52,11 @@ class Variables {
     /** The `path:line` of sends, receipts, saves and applies, by event. */
     this.locations = new Map(sources && Array.from(totals(sources.event), (event, place) => [event, sources.lines[sources.line[place]]]));
     this.histories = names.map(() => new Map());
+    let isInitial = false;
     this.columns.field.forEach((field, write) => {
+      const begins = variables?.writes.begins[write];
+      if (begins) isInitial = begins === 2;
+      this.fields[field].isConstant &&= isInitial;
       const histories = this.histories[this.columns.node[write]];
       if (!histories.has(field)) histories.set(field, []);
       histories.get(field)?.push(write);
@@ -139,10 +158,13 @@ class Variables {
     const isReplaced = all.some((other) => key[other] === 0 && other > (previous ?? -1) && other < write);
     let writes = write + 1;
     while (this.areSimultaneous(write, writes)) writes++;
+    let old = previous === undefined || isReplaced ? undefined : this.texts[value[previous] - 1];
+    if (key[write] === 0 && (old === "{}" || old === "[]")) old = wholeText(this.replay(all, all.indexOf(write)));
     return {
       node: node[write],
-      name: this.fields[field[write]].name + (key[write] ? `[${this.texts[key[write] - 1]}]` : ""),
-      old: previous === undefined || isReplaced ? undefined : this.texts[value[previous] - 1],
+      name: this.fields[field[write]].name,
+      key: key[write] === 0 ? null : this.texts[key[write] - 1],
+      old,
       text: this.texts[value[write] - 1],
       location: this.lines[line[write]],
       thread: this.threads[thread[write]],

@@ -5,14 +5,17 @@
 /** A collection shows this many elements until it is expanded, and this many more with each click. */
 const ELEMENTS = { short: 7, long: 3, more: 50 };
 
-/** The fields of Figure 2 come first, in this order. The others follow as declared. */
+/** The fields of Figure 2 come first, in this order. The others follow as declared, and those that never change come last. */
 const LEADING_FIELDS = ["Role", "Term", "Vote", "Commit", "Applied", "Next", "Match", "Timer", "Log"];
 
 /** @param {Variable} variable */
 const shortName = ({ name }) => name.replace(/^persistent\./, "");
 
 /** @param {Variable} variable */
-const rankOf = (variable) => LEADING_FIELDS.indexOf(variable.meaning ?? "") + 1 || LEADING_FIELDS.length + 1;
+function rankOf({ meaning, isConstant }) {
+  const rank = LEADING_FIELDS.indexOf(meaning ?? "") + 1 || LEADING_FIELDS.length + 1;
+  return isConstant ? rank + LEADING_FIELDS.length + 1 : rank;
+}
 
 /** The number of a server's latest events that are listed, and their kinds. */
 const RECENT = { count: 60, kinds: [KIND.SAVED, KIND.TOOK, KIND.APPLIED, KIND.STARTED, KIND.CRASHED, KIND.FAULT, KIND.NOTE] };
@@ -38,6 +41,7 @@ class Inspector {
     render(byId("nodes"), [nodes, node, run.names], () => nodes.map((one, place) =>
       button(run.names[one], () => page.selectNode(one), { "aria-pressed": String(one === node), "aria-keyshortcuts": place })));
     byId("inferred").hidden = !server;
+    byId("scripted").hidden = !server?.isScripted;
     const [from, to] = run.variables.gap;
     const isInGap = server !== undefined && from <= page.player.time && page.player.time < to;
     render(set(byId("gap"), { hidden: !isInGap }), [from, to], () => [say(words.variablesGap, { from: seconds(from), to: seconds(to) })]);
@@ -114,11 +118,12 @@ class Inspector {
       click: () => page.goToWrite(write),
     }, key && html("small", {}, `${key} `), text);
 
+    const isSet = [...elements.values()].every(({ text }) => text === "");
     const isShort = variable.text === "[]" && elements.size <= ELEMENTS.short && [...elements.values()].every(({ text }) => text.length < 7);
-    const limit = (isShort ? ELEMENTS.short : ELEMENTS.long) + (this.expanded[name] ?? 0);
+    const limit = (isShort || isSet ? ELEMENTS.short : ELEMENTS.long) + (this.expanded[name] ?? 0);
     const newest = new Set([...elements.values()].sort((one, other) => other.write - one.write).slice(0, limit));
     const chips = [...elements].filter(([, value]) => newest.has(value)).map(([key, value]) =>
-      chip(value, `${name}[${key}]`, isShort || value.text.startsWith(`${key}@`) ? "" : key));
+      chip(isSet ? { ...value, text: key } : value, `${name}[${key}]`, isShort || isSet || value.text.startsWith(`${key}@`) ? "" : key));
     if (elements.size === 0) chips.push(chip({ text: variable.text, write: variable.latest }, name));
     if (elements.size > limit) {
       chips.unshift(button(say(words.more, { count: elements.size - limit }), () => {

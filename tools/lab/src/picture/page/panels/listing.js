@@ -34,7 +34,11 @@ const encloses = (outer, inner) => comparePoints(outer.span, inner.span) <= 0 &&
 const bindingInWords = ({ name, text }) => `${name} = ${text}`;
 
 /** @param {ReturnType<Variables["describe"]>} write */
-const writeInWords = ({ name, old, text }) => `${name}: ${old === undefined ? "" : `${old} → `}${text ?? words.removed}`;
+function writeInWords({ name, key, old, text }) {
+  // A set's member has no value.
+  if (key !== null && (text ?? old) === "") return `${name}: ${say(text === undefined ? words.removedMember : words.addedMember, { key })}`;
+  return `${name}${key === null ? "" : `[${key}]`}: ${old === undefined ? "" : `${old} → `}${text ?? words.removed}`;
+}
 
 /**
  * The source text between two points, on one line.

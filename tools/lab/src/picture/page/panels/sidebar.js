@@ -35,6 +35,7 @@ class Sidebar {
     byId("banner").hidden = !verdict;
     byId("passed").hidden = Boolean(verdict ?? scenario);
     byId("verdict").replaceChildren(...(verdict ? [html("b", {}, say(words.failed, { ...verdict, time: view.timeInWords(verdict.at_us) })), verdict.summary] : []));
+    this.describeExpectation();
     byId("report").replaceChildren(...reportElements(this.page.run.file));
     const causes = this.page.run.file.diagnosis?.causes ?? [];
     byId("causes").replaceChildren(causes.length > 0 ? html("h2", {}, words.usualCauses) : "", ...causes.map((cause) => html("p", {}, ...withCode(cause))));
@@ -42,6 +43,17 @@ class Sidebar {
     // Only tests can be rerun, not histories or the book's examples.
     byId("replay").hidden = about.counts_lines || !about.test.includes("::");
     for (const control of document.querySelectorAll("[data-raft]")) control.toggleAttribute("hidden", servers === 0);
+  }
+
+  /** Adds what the test expected, and its steps, to the verdict. */
+  describeExpectation() {
+    /** @param {string} kind */
+    const section = (kind) => this.page.run.file.report?.sections.find((one) => one.kind === kind);
+    const expected = section("expected")?.title ?? "";
+    set(byId("expected"), { hidden: !expected, title: expected }).replaceChildren(html("b", {}, words.expected), expected);
+    const steps = section("steps")?.rows.flatMap(({ step }) => step ?? []) ?? [];
+    const list = set(byId("testSteps"), { hidden: steps.length === 0 });
+    list.replaceChildren(html("li", {}, html("b", {}, words.testSteps)), ...steps.map(({ number, text }) => html("li", {}, html("small", {}, `${number} `), text)));
   }
 
   draw() {

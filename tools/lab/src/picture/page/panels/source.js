@@ -236,7 +236,8 @@ class Source {
         const control = iconButton(direction < 0 ? "left" : "right", labels[index], () => to && page.goToStep(to));
         return set(control, { disabled: !to, "aria-keyshortcuts": keys[index], title: say(words.withKey, { label: labels[index], key: keys[index] }) });
       });
-      return html("span", { class: "stepper" }, back, name, forward);
+      forward.prepend(name);
+      return html("span", { class: "stepper" }, back, forward);
     });
   }
 
