@@ -47,7 +47,7 @@ function listenToKeys(page) {
     if (target.matches("pre") && (key === " " || key.startsWith("Arrow"))) return;
     const isInList = target.id === "events";
     const direction = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: isInList ? -1 : 0, ArrowDown: isInList ? 1 : 0 }[key];
-    const shortcut = field("singleKeys").checked && !ctrlKey && shortcutFor(page, key.toLowerCase());
+    const shortcut = field("singleKeys").checked && !ctrlKey && shortcutFor(page, key.toLowerCase(), shiftKey);
     if (direction && shiftKey && page.mode === "cluster") page.seek(page.player.time + (direction * page.run.network.latency) / 2);
     else if (direction) step(page, direction, isInList ? "event" : shiftKey ? "message" : ctrlKey || isOptionArrow ? "change" : undefined);
     else if (key === " " && !target.matches(isTabbing ? "button, summary, [type=checkbox]" : "[type=checkbox]")) page.togglePlayback();
@@ -64,8 +64,9 @@ function listenToKeys(page) {
  * In the cluster view, the buttons' shortcuts take precedence; in the diagram, navigation does.
  * @param {Page} page
  * @param {string} key
+ * @param {boolean} hasShift
  */
-function shortcutFor(page, key) {
+function shortcutFor(page, key, hasShift) {
   const { run, view, diagram } = page;
   /** @param {string} selector */
   const focus = (selector) => {
@@ -78,6 +79,9 @@ function shortcutFor(page, key) {
     k: () => page.togglePlayback(),
     v: () => page.switchTo(page.mode === "cluster" ? "diagram" : "cluster"),
     x: () => page.goToFailure(),
+    g: () => byId("find").focus(),
+    a: () => page.hitList.step(-1, hasShift),
+    d: () => page.hitList.step(1, hasShift),
     n: () => step(page, 1, "faultOrCheck"),
     p: () => step(page, -1, "faultOrCheck"),
     c: () => view.event !== null && run.cause[view.event] >= 0 && page.choose(run.cause[view.event]),

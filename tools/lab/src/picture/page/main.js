@@ -19,7 +19,9 @@ class Page {
   /** The node that the panels show. */
   node = 1;
   addressTimer = 0;
+  hitList = new HitList(this);
   source = new Source(this);
+  finder = new Finder(this);
   inspector = new Inspector(this);
   sidebar = new Sidebar(this);
   timeline = new Timeline(this);
@@ -39,6 +41,7 @@ class Page {
     this.run = run;
     this.execution = new Execution(run.file);
     this.steps = new Steps(run);
+    this.hits = new Hits(run, this.execution, this.steps);
     this.host = host;
     this.view = new View(run);
     this.player = new Player(run, () => {
@@ -73,6 +76,7 @@ class Page {
     this.run = this.player.run = run;
     this.execution = new Execution(run.file);
     this.steps = new Steps(run);
+    this.hits = new Hits(run, this.execution, this.steps);
     this.view = new View(run);
     this.view.adopt(old);
     this.view.relate();
@@ -150,7 +154,8 @@ class Page {
   /** Undoes the most specific part of the selection. */
   deselect() {
     const { view, source } = this;
-    if (source.isOpen) source.close();
+    if (this.hitList.chosen) this.hitList.chosen = "";
+    else if (source.isOpen) source.close();
     else if (view.index !== null) view.index = null;
     else if (view.second !== null) view.second = null;
     else view.event = null;
@@ -166,6 +171,7 @@ class Page {
     if (is_timeout) set(byId("threads"), { open: true, "data-first": true });
     view.node = nodes.find((node) => run.isServer(node) || run.clients.nodes.includes(node)) ?? suspects.findLast((node) => run.isServer(node)) ?? view.node;
     view.relate();
+    this.hitList.chosen = "";
     this.source.openFailure();
     if (this.source.position) this.selectNodeOf(this.source.position);
     this.sidebar.tab = "story";
@@ -203,6 +209,19 @@ class Page {
     view.relate();
     view.reveal(moment.time);
     this.player.pauseAt(moment);
+  }
+
+  /**
+   * Shows a time at which a line ran.
+   * @param {Hit} hit
+   * @param {string} location
+   */
+  goToHit({ position, event, write }, location) {
+    if (position) return this.goToStep(position);
+    if (write !== null) this.goToWrite(write);
+    else if (event !== null) this.choose(event);
+    this.source.visitOnPath(location);
+    this.draw();
   }
 
   /**
@@ -276,6 +295,7 @@ class Page {
     this.host.draw?.(this, servers);
     this.timeline.draw();
     if (mode === "cluster") this.ring.draw(player, servers, { node, sent });
+    byId("finder").hidden = !this.host.sources;
     this.source.draw();
     byId("logs").hidden = !run.hasLogs;
     if (servers.length > 0) {

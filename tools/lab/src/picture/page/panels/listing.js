@@ -62,16 +62,49 @@ function conditionInWords({ span, text }, operands, lines) {
   return `${parts.join("")} → ${text}`;
 }
 
+/**
+ * The values that get a note, in source order, each with its text. Operands are part of their comparison's.
+ * @template {SiteValue} V
+ * @param {V[]} values
+ * @param {string[] | null} lines
+ */
+function valuesInWords(values, lines) {
+  const sorted = values.toSorted((one, other) => comparePoints(one.span, other.span));
+  /** @param {Site} operand */
+  const comparisonOf = (operand) => sorted.findLast((one) => one.kind === "condition" && encloses(one, operand));
+  return sorted.flatMap((value) => {
+    const { kind, span } = value;
+    if (kind === "key" || (kind === "operand" && comparisonOf(value))) return [];
+    const operands = sorted.filter((one) => one.kind === "operand" && comparisonOf(one) === value);
+    if (kind === "condition") return [{ value, text: conditionInWords(value, operands, lines) }];
+    // An operand is left alone if its comparison never finished.
+    const name = value.name ?? (lines ? excerpt(lines, span, span.slice(2)) : words.operand);
+    return [{ value, text: kind === "arm" ? say(words.arm, { line: span[0] }) : bindingInWords({ ...value, name }) }];
+  });
+}
+
 class Listing {
   element = html("pre", { class: "listing", tabindex: 0 });
   /** The file that is shown. */
   file = "";
+  /** The current line, and the one whose hits were listed, when it was last drawn. */
+  drawn = { location: "", listed: "" };
   /** Whether long values are shown in full. */
   isExpanded = false;
 
   /** @param {Page} page */
   constructor(page) {
     this.page = page;
+    set(this.element, { click: (event) => this.click(/** @type {HTMLElement} */ (event.target)) });
+  }
+
+  /**
+   * Lists the hits of a line, unless the reader has selected text or pressed a button.
+   * @param {HTMLElement} target
+   */
+  click(target) {
+    const number = target.closest("[data-number]")?.getAttribute("data-number");
+    if (number && !target.closest("button") && getSelection()?.isCollapsed) this.page.hitList.show(`${this.file}:${number}`);
   }
 
   /**
@@ -87,17 +120,26 @@ class Listing {
     if (isPanic) notes.push({ line: current, note: html("samp", { class: "panic" }, words.panicked) });
     const conditions = values.filter(({ kind, isOld }) => kind === "condition" && !isOld);
     const numbers = lines?.map((_, index) => index + 1) ?? [...new Set([current, ...ran.keys(), ...notes.map(({ line }) => line)])].sort((one, other) => one - other);
+    const { hits, hitList: { location: listed } } = this.page;
     const scrolled = file === this.file ? this.element.scrollTop : null;
     this.element.replaceChildren(...numbers.map((number) => {
       const text = lines?.[number - 1] ?? `${baseName(file)}:${number}`;
       const code = html("code", {}, ...(lines ? this.underlined(text, number, conditions) : [text]));
       const hang = Math.min(text.search(/\S|$/) + 2, HANGING_INDENT_MAX);
-      const attributes = { "data-line": lines ? number : "", "data-ran": ran.get(number) ?? false, "--hang": `${hang}ch` };
+      const attributes = {
+        "data-number": number, "data-line": lines ? number : "", "data-ran": ran.get(number) ?? false, "--hang": `${hang}ch`,
+        "data-hit": hits.hasAny(`${file}:${number}`), "data-listed": listed === `${file}:${number}`,
+      };
       const own = notes.filter(({ line }) => line === number).map(({ note }) => note);
       return html(number === current ? "mark" : "span", attributes, code, own.length > 0 ? html("span", { class: "notes" }, ...own) : "");
     }));
     this.file = file;
-    this.reveal(scrolled, lines && this.page.execution.functionAt(location)?.lines.start);
+    // A click on a line must not scroll back to the current one.
+    const isClick = scrolled !== null && location === this.drawn.location && listed !== this.drawn.listed;
+    this.drawn = { location, listed };
+    if (!isClick) return this.reveal(scrolled, lines && this.page.execution.functionAt(location)?.lines.start);
+    this.element.scrollTop = scrolled;
+    scrollToItem(this.element, this.element.querySelector("[data-listed]"));
   }
 
   /**
@@ -143,17 +185,9 @@ class Listing {
    */
   valueNotes(values, lines) {
     const { steps, source } = this.page;
-    const sorted = values.toSorted((one, other) => comparePoints(one.span, other.span));
-    /** @param {Site} operand */
-    const comparisonOf = (operand) => sorted.findLast((one) => one.kind === "condition" && encloses(one, operand));
-    return sorted.flatMap((value) => {
+    return valuesInWords(values, lines).flatMap(({ value, text }) => {
       const { kind, span, activation, isOld } = value;
-      if (kind === "key" || (kind === "operand" && comparisonOf(value))) return [];
       if (kind === "arm") return isOld ? [] : [{ line: span[0], note: this.note(words.matched, { "data-outcome": "true" }) }];
-      const operands = sorted.filter((one) => one.kind === "operand" && comparisonOf(one) === value);
-      // An operand is left alone if its comparison never finished.
-      const name = value.name ?? (lines ? excerpt(lines, span, span.slice(2)) : words.operand);
-      const text = kind === "condition" ? conditionInWords(value, operands, lines) : bindingInWords({ ...value, name });
       // The thread may have assigned the variable again in steps that were not recorded.
       const isUncertain = steps.data.is_partial && kind !== "argument" && activation !== source.position?.activation;
       const note = this.note(text, { "data-outcome": kind === "condition" && value.text, "data-old": isOld, title: isOld && words.earlierIteration });

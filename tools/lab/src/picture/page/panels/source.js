@@ -33,7 +33,7 @@ class Source {
   constructor(page) {
     this.page = page;
     this.listing = new Listing(page);
-    byId("source").append(this.header, this.listing.element);
+    byId("source").append(this.header, this.listing.element, page.hitList.element);
   }
 
   close() {
@@ -113,6 +113,17 @@ class Source {
   }
 
   /**
+   * Shows a line on the path behind the write or the event, without values.
+   * @param {string} location
+   */
+  visitOnPath(location) {
+    const { write, event, page: { execution } } = this;
+    const path = write === null ? execution.pathOfEvent(event ?? -1) : execution.originOf(write).path;
+    Object.assign(this, { position: null, stack: [], depth: 0, path });
+    this.visit(location);
+  }
+
+  /**
    * The lines of a location's file if they can be shown, and what the reader should know about them.
    * @param {string} location
    * @returns {{lines: string[] | null, hint: string}}
@@ -134,7 +145,8 @@ class Source {
     // Without any text, the pane needs less room.
     set(byId("main"), { "data-code": isOpen && (page.host.sources ? "text" : "locations") });
     drawStack(page);
-    const inputs = [page.revision, isOpen, this.write, this.event, this.isAtFailure, location, this.step, this.position, this.depth, listing.isExpanded];
+    page.hitList.draw();
+    const inputs = [page.revision, isOpen, this.write, this.event, this.isAtFailure, location, this.step, this.position, this.depth, listing.isExpanded, page.hitList.chosen];
     const isNew = render(this.header, inputs, () => (isOpen ? this.headerRows() : []));
     if (!isNew || !isOpen) return;
     const { lines } = this.textOf(location);
@@ -191,10 +203,11 @@ class Source {
     });
     // The call stack has the name otherwise.
     const name = this.stack.length === 0 ? html("b", {}, page.execution.functionAt(location)?.name ?? "") : "";
+    const when = location && !page.hitList.chosen ? button(words.whenRan, () => page.hitList.show(location), { class: "link when", "aria-keyshortcuts": "r" }) : "";
     const hints = [this.textOf(location).hint, this.hasSkipped ? words.skippedSteps : "", this.path.lines.length > 0 && !position ? this.whyNoValues() : ""];
     return [
       html("div", { class: "row" }, ...this.heading(), close),
-      html("div", { class: "origin" }, ...(position ? this.stepper(position) : this.pathStepper()), name, html("code", { class: "location" }, location)),
+      html("div", { class: "origin" }, ...(position ? this.stepper(position) : this.pathStepper()), name, html("code", { class: "location" }, location), when),
       html("p", { class: "origin" }, ...this.origin()),
       ...hints.filter(Boolean).map((hint) => html("p", { class: "hint" }, ...withCode(hint))),
     ];
@@ -266,8 +279,7 @@ class Source {
     const link = (line) => button(html("code", {}, baseName(line)), () => {
       const position = this.position && page.steps.lastAt(line, page.steps.writers.get(write) ?? this.position);
       if (position) return page.goToStep(position);
-      Object.assign(this, { position: null, stack: [], depth: 0, path: page.execution.originOf(write).path });
-      this.visit(line);
+      this.visitOnPath(line);
       page.draw();
     }, { class: "link", "aria-current": line === this.location && "true" });
     return [
