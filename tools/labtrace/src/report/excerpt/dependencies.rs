@@ -19,7 +19,8 @@ impl CallOutline {
         for (index, row) in self.rows.iter().enumerate() {
             let is_open = row.caller.is_none_or(|caller| {
                 let has_decided = deciding.contains(&caller) && !self.is_operand(index, caller);
-                let is_source = sources.contains(&caller) && row.returns_value && !self.is_getter(index);
+                let is_source =
+                    sources.contains(&caller) && row.returns_value && !self.is_operand(index, caller);
                 shown.contains(&caller)
                     && (running.contains(&caller) || has_decided || is_source || self.is_in_writer(index))
             });
@@ -122,11 +123,6 @@ impl CallOutline {
     fn is_operand(&self, row: usize, caller: usize) -> bool {
         let has_operands = self.rows[caller].values.iter().any(|value| value.site.kind == SiteKind::Operand);
         has_operands && !self.rows[row].is_decision() && self.siblings(row).count() == 1
-    }
-
-    /// True for the only row of a helper, if neither it nor any of its own helpers decides anything.
-    fn is_getter(&self, row: usize) -> bool {
-        self.within(row).all(|inner| !self.rows[inner].is_decision() && self.siblings(inner).count() == 1)
     }
 
     /// True if the call to which `row` belongs has written a field, perhaps through a helper. The field need not be watched.
