@@ -96,8 +96,8 @@ impl Case<'_> {
         let name = &trace.names[node];
         let text = |id: RequestId| &trace.requests.list[id].text;
         self.explanation.anomaly = Some(format!(
-            "{name} had two operations of one client in progress: {} overtook {}. A server may reject the older one \
-             forever, so threads that share a client need a lock.",
+            "{name} had two operations of one client in progress: {} overtook {}, which servers may now reject \
+             forever. Threads that share a client need a lock.",
             text(other),
             text(stuck)
         ));
