@@ -413,7 +413,8 @@ rules! {
         liveness("after sending its snapshot, a leader sends the entries that follow it", "Raft 7")
             .about(REPLICATION).after(Input::SnapshotReply);
     OLD_TERMS_SNAPSHOT_REJECTED =
-        safety("a server rejects requests with a stale term", "Raft 5.1, Figure 13, 1").about(SNAPSHOTS);
+        safety("a server rejects requests with a stale term", "Raft 5.1, Figure 13, 1")
+        .about(SNAPSHOTS).after(Input::Snapshot);
     SNAPSHOT_INSTALLED =
         safety("a follower installs a snapshot that is ahead of its own state", "Raft 7, Figure 13")
         .about(SNAPSHOTS).after(Input::Snapshot);
