@@ -1,5 +1,5 @@
-// Measures the page for one minute of a busy cluster: its load time, the time from a click to the next frame, and how
-// smoothly it pans. Uses the median of three runs. `staff/ci/page/run --measure` calls it.
+// Measures the page for one minute of a busy cluster: its load time, the time from a click to the next frame, the time to
+// list when its busiest line ran, and how smoothly it pans. Uses the median of three runs. `staff/ci/page/run --measure` calls it.
 import { statSync } from "node:fs";
 
 import { launch } from "./browser.mjs";
@@ -8,6 +8,7 @@ const FRAMES = 120;
 const file = process.argv[2];
 const median = (values) => values.sort((one, other) => one - other)[Math.floor(values.length / 2)];
 const [opened, clicked, fluent, whole] = [[], [], [], []];
+const listed = [];
 for (let round = 0; round < 3; round++) {
   const browser = await launch();
   const tab = await browser.newPage({ viewport: { width: 1440, height: 1000 } });
@@ -30,6 +31,17 @@ for (let round = 0; round < 3; round++) {
       requestAnimationFrame(() => setTimeout(() => done(performance.now() - start)));
     })));
   }
+  listed.push(await tab.evaluate(() => new Promise((done) => {
+    const { paths, path, lines } = page.execution.data;
+    const counts = lines.map(() => 0);
+    for (const number of path) for (const statement of paths[number][1]) counts[statement]++;
+    const location = lines[counts.indexOf(Math.max(...counts))];
+    const start = performance.now();
+    page.showSource({ location });
+    page.hitList.show(location);
+    requestAnimationFrame(() => setTimeout(() => done({ time: performance.now() - start, count: page.hits.of(location).length })));
+  })));
+  await tab.evaluate(() => page.seek(page.player.time));
   for (const key of ["v", "0"]) await tab.keyboard.press(key);
   // Pans slightly on each frame, first with the whole run on screen, then with a tenth of it.
   const pan = (frames) => new Promise((done) => {
@@ -48,4 +60,4 @@ for (let round = 0; round < 3; round++) {
   await browser.close();
 }
 const events = `${Math.round(statSync(file).size / 1000)} kB`;
-console.log(`${events}, opens in ${Math.round(median(opened))} ms, steps in ${Math.round(median(clicked))} ms, pans at ${median(whole).toFixed(0)} frames a second with the whole run on the screen, at ${median(fluent).toFixed(0)} with a tenth of it`);
+console.log(`${events}, opens in ${Math.round(median(opened))} ms, steps in ${Math.round(median(clicked))} ms, lists ${listed[0].count} hits in ${Math.round(median(listed.map(({ time }) => time)))} ms, pans at ${median(whole).toFixed(0)} frames a second with the whole run on the screen, at ${median(fluent).toFixed(0)} with a tenth of it`);

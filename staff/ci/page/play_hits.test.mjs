@@ -1,0 +1,138 @@
+// Tests of the debugger's list of the times that a line ran, of its search for a function, and of what it opens with.
+import assert from "node:assert/strict";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { after, test } from "node:test";
+
+import { assertAccessible, click, idle, play, press, tab } from "./play_driver.mjs";
+
+const KIT = `${process.env.WORK}/kit`;
+
+/** A short run, in which every step is recorded. A candidate that has a majority waits for every vote. */
+const UNANIMITY = ["2a::counts_votes", "--seed", "1", "--bug", "E46"];
+
+/** A long run, in which only some are. */
+const STORM = ["2b::fault_storm", "--seed", "4", "--bug", "C01"];
+
+/** The files of the kit that a learner has written, and where they come from. */
+const WRITTEN = {
+  "labraft/src/raft.rs": "staff/variants/sleeping_ticker/raft.rs",
+  "labkv/src/server.rs": "staff/ci/page/forgetful-install/server.rs",
+  "labkv/src/client.rs": "staff/ci/page/forgetful-install/client.rs",
+};
+
+const title = () => tab.innerText("#hits h2");
+const rows = () => tab.locator("#hits .item");
+const server = () => tab.innerText("#nodes [aria-pressed=true]");
+const time = async () => parseFloat(await tab.innerText("#hits [aria-current] small"));
+
+/** @param {string} code */
+const lineWith = (code) => tab.locator(".listing > *", { has: tab.locator("code", { hasText: code }) }).first();
+
+/** @param {string} name */
+async function find(name) {
+  await press("g");
+  await tab.keyboard.type(name);
+  await press("Enter");
+}
+
+after(() => {
+  for (const file of Object.keys(WRITTEN)) writeFileSync(`${KIT}/${file}`, readFileSync(file));
+});
+
+test("three actions lead from a wrong reply to the run of install", async () => {
+  for (const [file, source] of Object.entries(WRITTEN)) copyFileSync(source, `${KIT}/${file}`);
+  await play(["3b::random_requests", "--seed", "1"], KIT);
+  assert.match(await tab.innerText("#expected"), /the reply "v\d+"/);
+  assert.match(await tab.innerText("#testSteps"), /an empty server replaces S0/);
+  // The report may lead to `install` itself, so the test starts without its help.
+  await press("Escape");
+  await tab.getByRole("combobox", { name: "Find a function or file" }).fill("install");
+  await press("Enter");
+  await rows().last().click();
+  assert.deepEqual(await tab.locator("#stack li b").allInnerTexts(), ["install", "apply_all"]);
+  assert.match(await tab.innerText("#source mark code"), /let new = State::restore/);
+  assert.match(await tab.innerText("#hits [aria-current]"), /S0 .*snapshot/);
+  await assertAccessible();
+});
+
+test("a click lists a line's hits with their requests and values, and choosing one moves the page", async () => {
+  await play(UNANIMITY);
+  await lineWith("state.votes[voter] = true").locator("code").click();
+  assert.match(await title(), /^election\.rs:\d+ ran \d+ times$/);
+  assert.match(await rows().first().innerText(), /^\d\.\d{6} s\s+S0 ← S\d\s+vote granted, term 1\s+voter = \d; votes\[\d\]: false → true$/);
+  await rows().first().click();
+  assert.equal(await tab.innerText("#clock"), `${(await time()).toFixed(3)} s`);
+  assert.equal(await tab.getByTitle("persistent.current_term", { exact: true }).innerText(), "1");
+  assert.match(await tab.innerText("#source mark code"), /state\.votes\[voter\] = true/);
+  await press("Escape");
+  assert.ok((await tab.isHidden("#hits")) && (await tab.isVisible("#source")));
+});
+
+test("only a complete trace says that a line never ran", async () => {
+  await play(UNANIMITY);
+  assert.equal(await lineWith("state.votes[voter] = true").getAttribute("data-hit"), "");
+  const skipped = lineWith("self.become_leader(");
+  assert.equal(await skipped.getAttribute("data-hit"), null);
+  await skipped.locator("code").click();
+  assert.match(await title(), /never ran before the failure$/);
+  await find("install_snapshot");
+  assert.match(await tab.innerText("#hits"), /was not recorded[^]*never called, or needs #\[labrpc::traced\]/);
+  await tab.evaluate("page.hits.isComplete = false; page.revision++");
+  await find("count_vote");
+  await lineWith("self.become_leader(").locator("code").click();
+  assert.match(await tab.innerText("#hits"), /was not recorded[^]*LAB_FULL_TRACE[^]*tracing::info!/);
+});
+
+test("keys go to the previous and the next hit, on any server or on this one", async () => {
+  await play(STORM);
+  await find("append_entries");
+  assert.match(await tab.innerText("#hits"), /was recorded \d+ times[^]*LAB_FULL_TRACE/);
+  const visited = [];
+  for (let count = 0; count < 8; count++) {
+    await press("a");
+    visited.push({ at: await time(), name: await server() });
+  }
+  assert.deepEqual(visited.toSorted((one, other) => other.at - one.at), visited);
+  assert.ok(new Set(visited.map(({ name }) => name)).size > 1);
+  await press("d");
+  assert.deepEqual({ at: await time(), name: await server() }, visited[6]);
+  await press("Shift+A", "Shift+A");
+  assert.ok((await server()) === visited[6].name && (await time()) < visited[6].at);
+  await click(`Next time on ${visited[6].name}`, `Next time on ${visited[6].name}`);
+  assert.equal(await time(), visited[6].at);
+});
+
+test("a hit without values opens its line too", async () => {
+  await play(STORM);
+  await find("append_entries");
+  const location = await tab.evaluate("page.hitList.location");
+  await tab.evaluate("page.hitList.choose(page.hits.of(page.hitList.location).find(({ position }) => !position))");
+  assert.equal(await tab.innerText("#source .location"), location);
+  assert.match(await tab.innerText("#hits [aria-current]"), /AppendEntries|heartbeat/);
+  assert.match(await tab.innerText("#source"), /No values here/);
+});
+
+test("any file opens by its name, at any line", async () => {
+  await play(UNANIMITY);
+  await find("labkv/src/client.rs");
+  assert.equal(await tab.innerText("#source .location"), "labkv/src/client.rs:1");
+  await find("raft/log.rs:20");
+  assert.match(await tab.innerText("#source .location"), /log\.rs:20$/);
+  await tab.fill("#find", "<b>");
+  assert.equal(await tab.innerText("#found"), "No function or file has that name.");
+});
+
+test("scripted peers are labelled, and the name of a step is its button", async () => {
+  await play(UNANIMITY);
+  assert.deepEqual(await tab.locator(".server:has(.scripted) .name").allTextContents(), ["S1", "S2", "S3", "S4"]);
+  await press("u", "<");
+  await tab.locator("#source .stepper").getByText("over", { exact: true }).click();
+  await idle();
+  assert.match(await tab.innerText("#source mark code"), /self\.count_vote\(/);
+});
+
+test("a set shows its elements", async () => {
+  await play(["4b::old_delete_ignored", "--seed", "1", "--bug", "W29"]);
+  await tab.getByTitle(/^frozen\[\d\]$/).last().click();
+  assert.match(await tab.innerText("#source h2"), /^S0 frozen: added \d$/);
+});
