@@ -67,7 +67,29 @@ const FILES: &[(&str, &str)] = files![
 
 /// The page for a run, as a self-contained HTML file.
 pub fn page(trace: &PackedTrace) -> String {
-    assemble(FILES, "none", &embedded(trace))
+    let files: Vec<(&str, String)> =
+        FILES.iter().map(|&(name, text)| (name, without_comments(text))).collect();
+    assemble(&files, "none", &embedded(trace))
+}
+
+/// Leaves out the lines that have only a JavaScript comment. With the types, these are a fifth of a page.
+fn without_comments(text: &str) -> String {
+    let mut code = String::new();
+    let mut is_in_block = false;
+    for line in text.lines() {
+        let trimmed = line.trim();
+        if is_in_block || trimmed == "/**" {
+            is_in_block = trimmed != "*/";
+            continue;
+        }
+        let is_annotation =
+            trimmed.starts_with("/**") && trimmed.split_once("*/").is_some_and(|(_, rest)| rest.is_empty());
+        if !is_annotation && !trimmed.starts_with("//") {
+            code += line;
+            code.push('\n');
+        }
+    }
+    code
 }
 
 /// The page without a run, extended by the scripts and style sheets in `extra`, which may make requests to its server.
@@ -127,6 +149,13 @@ mod tests {
             let (content, _) = rest.split_once(&format!("</{tag}>")).unwrap();
             assert!(page.contains(&format!("{tag}-src '{}'", policy_hash(content))), "{tag}");
         }
+    }
+
+    #[test]
+    fn only_lines_without_code_are_left_out() {
+        let code =
+            "/** @type {Row} */ (row).top = 1; // kept\n  *walk() {}\n/** @type {A} */ (a) = b; /* c */\n";
+        assert_eq!(without_comments(&format!("// a\r\n/**\n * b\n */\n  /** c */\n{code}")), code);
     }
 
     #[test]
