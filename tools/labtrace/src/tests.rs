@@ -113,10 +113,10 @@ fn only_what_can_have_led_to_a_failure_is_told_and_late_messages_where_they_arri
     let trace = script.finish();
     let told = trace.events_before(moment(100)).lines;
     let expected = [
-        "  0.001000  S1 -> S2  RequestVote term 1, no entries",
-        "  0.002000  S2 -> S1  vote granted, term 1",
-        "> 0.100000  S2 <- S0  RequestVote term 1, no entries, sent at 0.003000",
-        "> 0.100000  S2 -> S0  vote granted, term 1",
+        "0.001000  S1 -> S2  RequestVote term 1, no entries",
+        "0.002000  S2 -> S1  vote granted, term 1",
+        "0.100000  S2 <- S0  RequestVote term 1, no entries, sent at 0.003000",
+        "0.100000  S2 -> S0  vote granted, term 1",
     ];
     assert_eq!(told, expected);
     let servers = trace.state_table(Duration::from_millis(100), 3);
