@@ -149,15 +149,18 @@ impl Trace {
         &self.omissions
     }
 
-    /// The servers that the test plays itself: a script's peers, or all of them if only clients have run the student's code.
+    /// The servers that the test plays itself: they have sent messages, but run none of the student's code.
     pub(crate) fn scripted_servers(&self) -> Vec<usize> {
         let real = &self.execution.nodes;
-        let first = match real.iter().find(|&&node| node > 0) {
-            Some(&node) if !self.is_server(node) => 1,
-            _ if self.is_scripted => 2,
-            _ => return Vec::new(),
-        };
-        (first..=self.servers).filter(|node| !real.contains(node)).collect()
+        let mut scripted = Vec::new();
+        for node in (1..=self.servers).filter(|node| !real.contains(node)) {
+            let has_sent = self.events.iter().any(|event| event.node == node && event.message().is_some());
+            // A script's peer may stay silent.
+            if (has_sent && !real.is_empty()) || (self.is_scripted && node > 1) {
+                scripted.push(node);
+            }
+        }
+        scripted
     }
 
     /// True if a node is a server.
