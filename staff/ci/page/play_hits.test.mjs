@@ -7,10 +7,13 @@ import { assertAccessible, click, idle, play, press, tab } from "./play_driver.m
 
 const KIT = `${process.env.WORK}/kit`;
 
-/** A short run, in which every step is recorded. A candidate that has a majority waits for every vote. */
+/** A short run, in which every step is recorded. A voter clears its vote on each request. */
+const TWO_VOTES = ["2a::vote_table", "--seed", "1", "--bug", "F14"];
+
+/** A candidate that has a majority waits for every vote, and so the run is too long for that. */
 const UNANIMITY = ["2a::counts_votes", "--seed", "1", "--bug", "E46"];
 
-/** A long run, in which only some are. */
+/** A long run, in which all servers run the student's code. */
 const STORM = ["2b::fault_storm", "--seed", "4", "--bug", "C01"];
 
 /** The files of the kit that a learner has written, and where they come from. */
@@ -56,30 +59,36 @@ test("three actions lead from a wrong reply to the run of install", async () => 
 });
 
 test("a click lists a line's hits with their requests and values, and choosing one moves the page", async () => {
-  await play(UNANIMITY);
-  await lineWith("state.votes[voter] = true").locator("code").click();
-  assert.match(await title(), /^election\.rs:\d+ ran \d+ times$/);
-  assert.match(await rows().first().innerText(), /^\d\.\d{6} s\s+S0 ← S\d\s+vote granted, term 1\s+voter = \d; votes\[\d\]: false → true$/);
+  await play(TWO_VOTES);
+  await lineWith("voted_for = Some(args.candidate_id)").locator("code").click();
+  assert.equal(await rows().count(), 3);
+  assert.match(await rows().first().innerText(), /^0\.000979 s\s+S0 ← S1\s+RequestVote\(term 10.*\s+persistent\.voted_for: None → Some\(1\)$/);
   await rows().first().click();
-  assert.equal(await tab.innerText("#clock"), `${(await time()).toFixed(3)} s`);
-  assert.equal(await tab.getByTitle("persistent.current_term", { exact: true }).innerText(), "1");
-  assert.match(await tab.innerText("#source mark code"), /state\.votes\[voter\] = true/);
+  assert.equal(await tab.innerText("#clock"), "0.001 s");
+  assert.equal(await tab.getByTitle("persistent.voted_for", { exact: true }).innerText(), "Some(1)");
+  assert.match(await tab.innerText("#source mark code"), /voted_for = Some\(args\.candidate_id\)/);
   await press("Escape");
   assert.ok((await tab.isHidden("#hits")) && (await tab.isVisible("#source")));
 });
 
 test("only a complete trace says that a line never ran", async () => {
-  await play(UNANIMITY);
-  assert.equal(await lineWith("state.votes[voter] = true").getAttribute("data-hit"), "");
-  const skipped = lineWith("self.become_leader(");
+  await play(TWO_VOTES);
+  const clearing = lineWith("state.persistent.voted_for = None");
+  assert.equal(await clearing.getAttribute("data-hit"), "");
+  await clearing.locator("code").click();
+  assert.match(await title(), /^mod\.rs:\d+ ran 3 times$/);
+  await find("election_timer");
+  const skipped = lineWith("self.start_election(state)");
   assert.equal(await skipped.getAttribute("data-hit"), null);
   await skipped.locator("code").click();
   assert.match(await title(), /never ran before the failure$/);
   await find("install_snapshot");
   assert.match(await tab.innerText("#hits"), /was not recorded[^]*never called, or needs #\[labrpc::traced\]/);
-  await tab.evaluate("page.hits.isComplete = false; page.revision++");
-  await find("count_vote");
-  await lineWith("self.become_leader(").locator("code").click();
+});
+
+test("a long run says that a line was not recorded, and how to record it", async () => {
+  await play(UNANIMITY);
+  await lineWith("state.become_leader(self.me)").locator("code").click();
   assert.match(await tab.innerText("#hits"), /was not recorded[^]*LAB_FULL_TRACE[^]*tracing::info!/);
 });
 

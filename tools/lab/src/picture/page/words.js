@@ -215,7 +215,7 @@ const words = {
     "如果这一行在函数里，那么这个函数要么从未被调用，要么需要加上 `#[labrpc::traced]` 才能被记录。"),
   noStatement: localized("No traced statement begins on line {line}, so this is the nearest one.", "第 {line} 行没有被跟踪的语句，这里显示的是最近的一条。"),
   longRun: localized(
-    "This run is too long to record in full. To record more, set the environment variable `LAB_FULL_TRACE` to 1, and start again.",
+    "This run is long. To record more of it, rerun with the environment variable `LAB_FULL_TRACE` set to 1.",
     "这次运行太长，无法完整记录。要记录更多，请把环境变量 `LAB_FULL_TRACE` 设为 1 后重新启动。"),
   onlyEvents: localized("This run recorded only the code behind its events and writes.", "这次运行只记录了事件和写入背后的代码。"),
   logToRecord: localized("A line is always recorded if it calls `tracing::info!`.", "调用 `tracing::info!` 的行总会被记录。"),

@@ -93,7 +93,7 @@ class HitList {
     const times = say(count === 1 ? words.once : words.times, { count });
     const title = count === 0 ? (isCertain ? never : words.notRecorded) : isCertain ? words.ran : words.ranAtLeast;
     const steppers = count === 0 ? [] : [this.stepper(words.anyServer, false), this.stepper(run.names[node], true)];
-    return html("div", { class: "row" }, html("h2", { role: "status" }, say(title, { line, times })), ...steppers,
+    return html("div", { class: "row" }, html("h2", { "aria-live": "polite" }, say(title, { line, times })), ...steppers,
       iconButton("remove", words.closeHits, () => this.show("")));
   }
 

@@ -52,8 +52,11 @@ class Sidebar {
     const expected = section("expected")?.title ?? "";
     set(byId("expected"), { hidden: !expected, title: expected }).replaceChildren(html("b", {}, words.expected), expected);
     const steps = section("steps")?.rows.flatMap(({ step }) => step ?? []) ?? [];
-    const list = set(byId("testSteps"), { hidden: steps.length === 0 });
-    list.replaceChildren(html("li", {}, html("b", {}, words.testSteps)), ...steps.map(({ number, text }) => html("li", {}, html("small", {}, `${number} `), text)));
+    byId("testSteps").hidden = steps.length === 0;
+    const list = byId("stepList");
+    list.replaceChildren(...steps.map(({ number, text }) => html("li", {}, html("small", {}, `${number} `), text)));
+    // The last steps led to the failure.
+    list.scrollTop = list.scrollHeight;
   }
 
   draw() {
