@@ -149,20 +149,6 @@ impl Trace {
         &self.omissions
     }
 
-    /// The servers that the test plays itself: they have sent messages, but run none of the student's code.
-    pub(crate) fn scripted_servers(&self) -> Vec<usize> {
-        let real = &self.execution.nodes;
-        let mut scripted = Vec::new();
-        for node in (1..=self.servers).filter(|node| !real.contains(node)) {
-            let has_sent = self.events.iter().any(|event| event.node == node && event.message().is_some());
-            // A script's peer may stay silent.
-            if (has_sent && !real.is_empty()) || (self.is_scripted && node > 1) {
-                scripted.push(node);
-            }
-        }
-        scripted
-    }
-
     /// True if a node is a server.
     pub(crate) fn is_server(&self, node: usize) -> bool {
         (1..=self.servers).contains(&node)

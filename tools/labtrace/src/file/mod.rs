@@ -267,7 +267,7 @@ impl TraceFile {
             groups: trace.groups().collect(),
             stays,
             shard_story,
-            scripted: trace.scripted_servers(),
+            scripted: scripted_servers(trace),
             texts: texts.into_list(),
             events,
             changes,
@@ -422,6 +422,20 @@ impl TraceFile {
             && self.stays.iter().all(has_group)
             && self.shard_story.iter().all(is_whole)
     }
+}
+
+/// The servers that the test plays itself: they have sent messages, but run none of the student's code.
+fn scripted_servers(trace: &Trace) -> Vec<usize> {
+    let real = &trace.execution.nodes;
+    let mut scripted = Vec::new();
+    for node in (1..=trace.servers).filter(|node| !real.contains(node)) {
+        let has_sent = trace.events.iter().any(|event| event.node == node && event.message().is_some());
+        // A script's peer may stay silent.
+        if (has_sent && !real.is_empty()) || (trace.is_scripted && node > 1) {
+            scripted.push(node);
+        }
+    }
+    scripted
 }
 
 /// Reads a file without the optional sections in which a later release has used a new kind of row, wait or value.

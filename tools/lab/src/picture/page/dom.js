@@ -61,6 +61,21 @@ const iconButton = (icon, label, click) => {
   return button(picture, click, { class: `round ${icon}-button`, "aria-label": label, title: label });
 };
 
+/**
+ * A pair of buttons that go backwards and forwards.
+ * @param {string} name
+ * @param {(direction: number, index: number) => {label: string, key: string, isPossible: boolean, click: () => unknown}} describe
+ */
+const stepButtons = (name, describe) => {
+  const [back, forward] = [-1, 1].map((direction, index) => {
+    const { label, key, isPossible, click } = describe(direction, index);
+    const control = iconButton(direction < 0 ? "left" : "right", label, click);
+    return set(control, { disabled: !isPossible, "aria-keyshortcuts": key.replace(" ", "+"), title: say(words.withKey, { label, key }) });
+  });
+  forward.prepend(name);
+  return html("span", { class: "stepper" }, back, forward);
+};
+
 /** @param {string} id */
 const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 

@@ -1,5 +1,6 @@
 //! Chooses the code and the events for a fault behind a wrong reply.
 
+use super::copies::Difference;
 use super::lineage::{Effect, Link};
 use super::origin::{Fault, Observation};
 use super::replicas::Input;
@@ -51,8 +52,7 @@ impl<'a> Case<'a> {
         let (trace, event) = (self.trace, observed.event);
         self.life.abnormal = Some(event);
         if let Some((copy, differences)) = observed.copy_without_result() {
-            self.explanation.copy = copies::section(self.replicas, &copy, &differences);
-            return self.wrong_copy(&copy);
+            return self.wrong_copy(&copy, &differences);
         }
         match self.replicas.behind(event) {
             Some(entry) => {
@@ -124,11 +124,10 @@ impl<'a> Case<'a> {
         if let Some((copy, differences)) =
             observed.damaging_copy(link, if link.source.is_some() { &[] } else { &written })
         {
-            self.explanation.copy = copies::section(replicas, &copy, &differences);
-            return self.wrong_copy(&copy);
+            return self.wrong_copy(&copy, &differences);
         }
         if link.source.is_some() {
-            return self.wrong_copy(link);
+            return self.wrong_copy(link, &[]);
         }
         self.step_back(observed, link, &written);
         let remark = match (link.effect, write) {
@@ -148,8 +147,12 @@ impl<'a> Case<'a> {
         }
     }
 
-    fn wrong_copy(&mut self, copy: &Link<'a>) {
+    /// Shows a snapshot or a migration, with its `differences` from its source if they are known.
+    fn wrong_copy(&mut self, copy: &Link<'a>, differences: &[Difference<'a>]) {
         let (replicas, delivery) = (self.replicas, copy.delivery);
+        if !differences.is_empty() {
+            self.explanation.copy = copies::section(replicas, copy, differences);
+        }
         self.life.related.extend(self.life.abnormal.replace(delivery.event));
         // No restore can repair an empty copy, and no copy matters if it is ignored.
         let is_empty = matches!(replicas.request_of(delivery), Some(Request { action: Action::Install(_, data), .. }) if data.is_empty());

@@ -21,6 +21,8 @@ const compareOrders = (one, other) => one[0] - other[0] || one[1] - other[1] || 
 class Hits {
   /** @type {Set<string> | null} */
   recorded = null;
+  /** @type {Map<string, string>} The results of `statementAt`. */
+  statements = new Map();
   /** The last result of `of`. */
   latest = { location: "", hits: /** @type {Hit[]} */ ([]) };
 
@@ -54,12 +56,16 @@ class Hits {
    * @param {string} location
    */
   statementAt(location) {
+    const known = this.statements.get(location);
+    if (known) return known;
     const { file, line } = splitLocation(location);
     const range = this.execution.functionAt(location)?.lines;
     if (!range) return null;
     const own = this.steps.lines.map(splitLocation).filter((one) => one.file === file && range.start <= one.line && one.line <= range.end);
     const numbers = own.map((one) => one.line).sort((one, other) => one - other);
-    return `${file}:${numbers.findLast((number) => number <= line) ?? numbers[0]}`;
+    const statement = `${file}:${numbers.findLast((number) => number <= line) ?? numbers[0]}`;
+    this.statements.set(location, statement);
+    return statement;
   }
 
   /**

@@ -102,14 +102,12 @@ class HitList {
    * @param {boolean} isOnSameNode
    */
   stepper(name, isOnSameNode) {
-    const [back, forward] = [-1, 1].map((direction) => {
-      const label = say(direction < 0 ? words.previousHit : words.nextHit, { name });
-      const key = `${isOnSameNode ? "Shift " : ""}${direction < 0 ? "a" : "d"}`;
-      const control = iconButton(direction < 0 ? "left" : "right", label, () => this.step(direction, isOnSameNode));
-      return set(control, { disabled: !this.neighbour(direction, isOnSameNode), title: say(words.withKey, { label, key }) });
-    });
-    forward.prepend(name);
-    return html("span", { class: "stepper" }, back, forward);
+    return stepButtons(name, (direction) => ({
+      label: say(direction < 0 ? words.previousHit : words.nextHit, { name }),
+      key: `${isOnSameNode ? "Shift " : ""}${direction < 0 ? "a" : "d"}`,
+      isPossible: Boolean(this.neighbour(direction, isOnSameNode)),
+      click: () => this.step(direction, isOnSameNode),
+    }));
   }
 
   /** @param {number} count */

@@ -44,13 +44,13 @@ class Source {
 
   /** @param {{write?: number, event?: number, location?: string}} subject */
   open({ write, event, location = "" }) {
-    const { execution, run, steps } = this.page;
+    const { run, steps } = this.page;
     this.close();
     const position = write === undefined ? steps.ofEvent(event ?? -1) : steps.writers.get(write);
     if (position) this.moveTo(position);
     Object.assign(this, { isOpen: true, write: write ?? null, event: event ?? null });
     if (position) return;
-    this.path = write === undefined ? execution.pathOfEvent(event ?? -1) : execution.originOf(write).path;
+    this.path = this.subjectPath();
     if (write !== undefined) return this.visit(run.variables.describe(write).location);
     const recorded = run.variables.locations.get(event ?? -1) ?? location;
     // A receipt opens where its handling begins.
@@ -117,10 +117,14 @@ class Source {
    * @param {string} location
    */
   visitOnPath(location) {
-    const { write, event, page: { execution } } = this;
-    const path = write === null ? execution.pathOfEvent(event ?? -1) : execution.originOf(write).path;
-    Object.assign(this, { position: null, stack: [], depth: 0, path });
+    Object.assign(this, { position: null, stack: [], depth: 0, path: this.subjectPath() });
     this.visit(location);
+  }
+
+  /** The statements that ran for the write or the event. */
+  subjectPath() {
+    const { write, event, page: { execution } } = this;
+    return write === null ? execution.pathOfEvent(event ?? -1) : execution.originOf(write).path;
   }
 
   /**
@@ -244,13 +248,10 @@ class Source {
     const frames = this.stack.slice(this.depth).flatMap(({ frame }) => frame ?? []);
     return STEP_KEYS.map(([kind, ...keys]) => {
       const [name, ...labels] = words.stepKinds[kind];
-      const [back, forward] = [-1, 1].map((direction, index) => {
+      return stepButtons(name, (direction, index) => {
         const to = page.steps.destination(position, frames, kind, direction);
-        const control = iconButton(direction < 0 ? "left" : "right", labels[index], () => to && page.goToStep(to));
-        return set(control, { disabled: !to, "aria-keyshortcuts": keys[index], title: say(words.withKey, { label: labels[index], key: keys[index] }) });
+        return { label: labels[index], key: keys[index], isPossible: Boolean(to), click: () => to && page.goToStep(to) };
       });
-      forward.prepend(name);
-      return html("span", { class: "stepper" }, back, forward);
     });
   }
 
