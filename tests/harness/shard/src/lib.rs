@@ -24,6 +24,7 @@ mod races;
 mod retries;
 mod script;
 mod step_commits;
+mod step_outages;
 mod step_stalls;
 mod suspensions;
 
