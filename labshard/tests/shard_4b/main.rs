@@ -37,7 +37,7 @@ fn join_and_leave(test: Graded) {
 }
 
 /// Shards move to Y and back. Then all migration steps are resent, and a client with a stale configuration looks for
-/// the shards on Y.
+/// the shards on Y. Finally, leaders change between the steps of three more migrations.
 fn there_and_back(test: Graded) {
     test.with_groups(TWO, |store| {
         let (controller, client, sleeper) = (store.open(&[X]), store.new_client(), store.new_client());
@@ -49,6 +49,7 @@ fn there_and_back(test: Graded) {
         store.append(&client, moved.clone());
         store.repeat_steps(usize::MAX);
         store.append(&sleeper, moved);
+        store.migrate_across_leader_changes();
     });
 }
 

@@ -220,7 +220,7 @@ impl ShardCluster {
         requests.into_iter().take(count).for_each(|request| self.send(request));
     }
 
-    fn send(&self, request: MoveRequest) {
+    pub(super) fn send(&self, request: MoveRequest) {
         let (MoveRequest { number, shard, .. }, servers) = (request, self.nodes[&request.group].peers());
         let content = self.call_log.migrations().contents(request).first().cloned().unwrap_or_default();
         match request.step {

@@ -19,6 +19,7 @@ mod timeline;
 pub mod decoder;
 mod fake_servers;
 mod keys;
+mod leader_changes;
 mod model;
 mod races;
 mod retries;
