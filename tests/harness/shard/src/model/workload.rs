@@ -245,4 +245,10 @@ impl Workload<Groups> for ShardWorkload {
         self.fillers += 1;
         Some(Request::Execute(put_to(shard, value, FILLER, self.fillers)))
     }
+
+    fn filler_get(&mut self, group: Group, prefix: &str) -> Option<Request> {
+        let Request::Execute(put) = self.filler(group, "")? else { return None };
+        let key = format!("{prefix}{}", put.key);
+        Some(Request::Execute(ExecuteArgs { key, action: Action::Get, ..put }))
+    }
 }

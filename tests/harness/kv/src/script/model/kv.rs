@@ -194,6 +194,11 @@ impl Workload<Store> for KvWorkload {
         self.fillers += 1;
         Some(Request::Write(put_of(FILLER, self.fillers, "busy", value)))
     }
+
+    fn filler_get(&mut self, _: Group, prefix: &str) -> Option<Request> {
+        self.fillers += 1;
+        Some(Request::Get(get_of(FILLER, self.fillers, prefix)))
+    }
 }
 
 impl Debug for Request {

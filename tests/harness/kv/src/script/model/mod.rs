@@ -97,4 +97,9 @@ pub trait Workload<M: Model> {
 
     /// A put of `value` to a key that no step uses, unless `group` serves no key.
     fn filler(&mut self, group: Group, value: &str) -> Option<M::Request>;
+
+    /// Like [`Workload::filler`], for a get of a key that begins with `prefix`.
+    fn filler_get(&mut self, _group: Group, _prefix: &str) -> Option<M::Request> {
+        None
+    }
 }

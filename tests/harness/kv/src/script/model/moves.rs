@@ -2,10 +2,10 @@
 
 use harness_core::node_of;
 use harness_raft::{append, entry_id, snapshot};
-use labraft::{AppendEntriesArgs, Bytes, EntryId, InstallSnapshotArgs, PersistentState, Persister, Term};
+use labraft::{AppendEntriesArgs, Bytes, EntryId, Index, InstallSnapshotArgs, PersistentState, Persister, Term};
 use labrpc::Disk;
 
-use super::plan::Move;
+use super::plan::{Filler, Move};
 use super::run::{APPLIED_WITHIN, Run};
 use super::{Group, Model, Workload};
 
@@ -74,26 +74,65 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
                 self.describe("puts to another key fill the log");
             }
             self.ask(&filler);
-            let image = self.disk_image();
-            if image.state.last_included.index > end && !image.snapshot.is_empty() {
+            self.first_fillers.entry(self.group).or_insert(filler);
+            if self.has_snapshot_beyond(end) {
                 return true;
             }
         }
         self.script.fail_without_snapshot(FILLERS_MAX, end, &self.script.raft.disk())
     }
 
+    /// Sends requests that change no value, until S0 takes a snapshot. It needs none if it does not log them.
+    pub(super) fn fill_log(&mut self, filler: Filler, after: &str) {
+        let end = self.disk_image().last_entry().index;
+        let name = match filler {
+            Filler::Gets => "gets",
+            Filler::OldDuplicates => "old duplicates",
+        };
+        for count in 0..FILLERS_MAX {
+            let request = match filler {
+                Filler::Gets => self.workload.filler_get(self.group, &"k".repeat(FILLER_BYTES)),
+                Filler::OldDuplicates => self.old_duplicate(),
+            };
+            let Some(request) = request else { return };
+            if count == 0 {
+                self.describe(format_args!("only {name} fill the log"));
+                self.script.context.probe(format_args!("log filled by {name} after {after}"));
+            }
+            match filler {
+                Filler::Gets => _ = self.ask(&request),
+                Filler::OldDuplicates => self.send_stale(&request),
+            }
+            if self.has_snapshot_beyond(end) {
+                return;
+            }
+        }
+        self.script.check_log_is_short(&format!("{FILLERS_MAX} {name}"));
+    }
+
+    /// A large put whose client has moved on.
+    fn old_duplicate(&self) -> Option<M::Request> {
+        let first = self.first_fillers.get(&self.group)?;
+        self.oracle.is_stale(self.group, first).then(|| first.clone())
+    }
+
+    fn has_snapshot_beyond(&self, index: Index) -> bool {
+        let image = self.disk_image();
+        image.state.last_included.index > index && !image.snapshot.is_empty()
+    }
+
     fn restart(&mut self) {
         let (_, image) = self.crash();
         let source = if image.state.last_included.index == 0 { "log" } else { "snapshot" };
         self.describe(format_args!("S0 restarts from its {source}"));
-        self.probe(&format!("a restart from the {source}"));
+        self.note_move(&format!("a restart from the {source}"));
         self.script.raft.restart();
         self.script.raft.elect_after(image.state.current_term);
     }
 
     fn install_on_empty(&mut self) {
         self.describe("an empty server replaces S0, and receives S0's snapshot");
-        self.probe("InstallSnapshot on an empty server");
+        self.note_move("InstallSnapshot on an empty server");
         self.install_on(&DiskImage::default());
     }
 
@@ -107,8 +146,9 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
         self.describe(format_args!(
             "a server that has missed everything after {since} replaces S0, and receives S0's snapshot"
         ));
-        self.probe("InstallSnapshot on older state");
-        self.install_on(&image.clone());
+        let image = image.clone();
+        self.note_move("InstallSnapshot on older state");
+        self.install_on(&image);
     }
 
     /// Replaces S0 with a follower that has this disk. It receives S0's snapshot and later entries, and is elected.
@@ -146,7 +186,8 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
         raft.sleep(APPLIED_WITHIN);
     }
 
-    fn probe(&self, how: &str) {
+    fn note_move(&mut self, how: &str) {
+        self.last_move = Some(how.into());
         for kind in self.oracle.state().kinds_of_state(self.group) {
             self.script.context.probe(format_args!("{kind} across {how}"));
         }

@@ -23,6 +23,15 @@ pub(super) enum Step<S> {
     Move(Move),
     /// S0 acts as this group, if that has had a request.
     Visit(Group),
+    /// Requests that change no value fill the log, until S0 takes a snapshot.
+    Fill(Filler),
+}
+
+/// A kind of request that changes no value.
+#[derive(Clone, Copy)]
+pub(super) enum Filler {
+    Gets,
+    OldDuplicates,
 }
 
 /// A way in which a group's state reaches its next leader.
@@ -76,6 +85,28 @@ pub(super) fn draw<M: Model, W: Workload<M>>(
     }
     plan.move_state(seed % MOVES);
     plan.audit(workload);
+    plan.steps
+}
+
+/// Adds a last phase to `steps`: the log fills without any write, right after the state has moved. The snapshot that S0
+/// then takes must hold what the move has brought, so S0 restarts from it.
+pub(super) fn add_fills<M: Model, W: Workload<M>>(
+    steps: Vec<Step<W::Step>>,
+    workload: &W,
+    random: &mut Stream,
+    seed: u64,
+) -> Vec<Step<W::Step>> {
+    if limit_for(seed).is_none() {
+        return steps;
+    }
+    let filler = if (seed / MOVES).is_multiple_of(2) { Filler::Gets } else { Filler::OldDuplicates };
+    let mut plan = Plan { steps, requests: Vec::new(), in_transit: Vec::new(), random };
+    for step in workload.draw_migration(plan.random) {
+        plan.steps.extend([Step::Send(step), Step::Fill(filler)]);
+    }
+    plan.move_state((seed + 1) % MOVES);
+    plan.steps.extend([Step::Fill(filler), Step::Move(Move::Restart)]);
+    plan.steps.extend(workload.audit().into_iter().map(Step::Send));
     plan.steps
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use harness_core::limits::{POLL_INTERVAL, SCRIPT_POLL};
 use harness_core::{Task, rule};
 use labkv::WrongLeader;
+use labrpc::Purpose;
 
 use super::moves::DiskImage;
 use super::oracle::Oracle;
@@ -39,6 +40,10 @@ pub(super) struct Run<'a, M: Model, W> {
     pub(super) parked: BTreeMap<Group, DiskImage>,
     /// The disk of a group after a step's request; step 0 is the setup.
     pub(super) images: BTreeMap<(Group, usize), DiskImage>,
+    /// The first of the large puts that have filled each group's log.
+    pub(super) first_fillers: BTreeMap<Group, M::Request>,
+    /// For coverage: how the previous step has moved the state.
+    pub(super) last_move: Option<String>,
     /// The request of each step.
     requests: BTreeMap<(Group, usize), M::Request>,
 }
@@ -46,7 +51,9 @@ pub(super) struct Run<'a, M: Model, W> {
 /// Runs the model-based test on a new script, whose snapshot limit is [`plan::limit_for`] its seed.
 pub fn run_service_model<M: Model, W: Workload<M>>(script: &mut ServiceScript, workload: W) {
     let context = script.context.clone();
-    let steps = plan::draw(&workload, script.raft.random(), context.world().seed());
+    let seed = context.world().seed();
+    let steps = plan::draw(&workload, script.raft.random(), seed);
+    let steps = plan::add_fills(steps, &workload, &mut context.world().stream(Purpose::Workload, 0), seed);
     script.raft.elect();
     let mut run = Run {
         script,
@@ -55,6 +62,8 @@ pub fn run_service_model<M: Model, W: Workload<M>>(script: &mut ServiceScript, w
         group: FIRST_GROUP,
         parked: BTreeMap::new(),
         images: BTreeMap::new(),
+        first_fillers: BTreeMap::new(),
+        last_move: None,
         requests: BTreeMap::new(),
     };
     for request in run.workload.setup() {
@@ -70,6 +79,7 @@ pub fn run_service_model<M: Model, W: Workload<M>>(script: &mut ServiceScript, w
 
 impl<M: Model, W: Workload<M>> Run<'_, M, W> {
     fn execute(&mut self, number: usize, step: &Step<W::Step>) {
+        let last_move = self.last_move.take();
         match step {
             Step::Send(action) | Step::SendLate(action) => {
                 let Some((group, request)) = self.workload.request(action, self.group, self.oracle.state())
@@ -88,6 +98,7 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
                 }
             }
             Step::Move(how) => self.move_state(*how),
+            Step::Fill(filler) => self.fill_log(*filler, last_move.as_deref().unwrap_or("a migration step")),
             Step::Visit(group) => {
                 if self.parked.contains_key(group) {
                     self.switch_to(*group);
@@ -108,14 +119,19 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
             }
         }
         if self.oracle.is_stale(self.group, request) {
-            let sent = self.send(request);
-            self.script.raft.wait_until(APPLIED_WITHIN, SCRIPT_POLL, || sent.is_over());
+            self.send_stale(request);
         } else if is_late {
             self.commit_late(request);
         } else {
             let reply = self.ask(request);
             self.describe(format_args!("S0 replies {reply:?}"));
         }
+    }
+
+    /// Sends a request that may get any reply, or none.
+    pub(super) fn send_stale(&self, request: &M::Request) {
+        let sent = self.send(request);
+        self.script.raft.wait_until(APPLIED_WITHIN, SCRIPT_POLL, || sent.is_over());
     }
 
     /// Holds the peers' acknowledgements until the handler has given up. The client retries in a later step.
