@@ -119,21 +119,21 @@ pub(super) fn append_table(test: Graded) {
     });
 }
 
-/// An AppendEntries that arrives after a newer, longer one removes no entries.
+/// An AppendEntries that arrives after a newer, longer one removes no entries, even if it has some of an earlier term.
 pub(super) fn old_append_after_newer(test: Graded) {
     test.with_script(3, |script| {
-        append_accepted(script, append(5, 1, NO_ENTRY, &[5, 5, 5, 5], 0), "entries 1 to 4");
-        append_accepted(script, append(5, 1, NO_ENTRY, &[5, 5], 0), "the older message with entries 1 and 2");
-        append_accepted(script, append(5, 1, entry_id(1, 5), &[], 0), "an old heartbeat after entry 1");
+        append_accepted(script, append(5, 1, NO_ENTRY, &[4, 5, 5, 5], 0), "entries 1 to 4");
+        append_accepted(script, append(5, 1, NO_ENTRY, &[4, 5], 0), "the older message with entries 1 and 2");
+        append_accepted(script, append(5, 1, entry_id(1, 4), &[], 0), "an old heartbeat after entry 1");
         let causes = [
             (
                 entry_id(2, 5),
                 "the older message, which contains only entries 1 and 2, removed entries 3 and 4",
             ),
-            (entry_id(1, 5), "the old heartbeat after entry 1 removed entries 2 to 4"),
+            (entry_id(1, 4), "the old heartbeat after entry 1 removed entries 2 to 4"),
             (entry_id(6, 5), "S0 appended the two entries of the older message a second time"),
         ];
-        check_last(script, entry_id(1, 5), entry_id(4, 5), &causes);
+        check_last(script, entry_id(1, 4), entry_id(4, 5), &causes);
         overlaps::later_leaders_overtake(script);
     });
 }
