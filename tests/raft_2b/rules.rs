@@ -4,6 +4,7 @@
 //! the terms of its entries: in [1, 1, 2], entry 3 has term 2.
 
 mod acknowledgements;
+mod candidates;
 mod commits;
 mod denied_votes;
 mod extremes;
@@ -177,8 +178,8 @@ pub(super) fn vote_restriction(test: Graded) {
             (entry_id(4, 2), true, "a candidate with a longer log whose last entry has the same term"),
             (entry_id(1, 3), true, "a candidate with a shorter log whose last entry has a higher term"),
         ];
-        append_accepted(script, append(2, 1, NO_ENTRY, &[1, 1, 2], 0), "entries 1 to 3");
-        let mut term = 10;
+        candidates::store_three_entries(script);
+        let mut term = script.get_state().0.max(10);
         for (last, granted, what) in rows {
             term += 10;
             let reply = script.request_vote(2, vote_request_with(term, 2, last));
@@ -195,7 +196,7 @@ pub(super) fn vote_restriction(test: Graded) {
             );
         }
         // S0's own vote requests must carry the information that other servers need to apply the same rule.
-        claimed_last(script, term, entry_id(1, 1));
+        candidates::check_names_last(script, term, entry_id(3, 2));
         overlaps::entries_overtake_votes(script);
     });
 }
