@@ -155,7 +155,7 @@ pub(super) fn snapshot_is_installed(test: Graded) {
     });
 }
 
-/// A snapshot that covers only entries the server has already applied has no effect.
+/// A snapshot that covers only entries the server has already applied, or has in a newer snapshot, has no effect.
 pub(super) fn old_snapshot_ignored(test: Graded) {
     test.with_script(3, |script| {
         script.snapshot_at(7);
@@ -179,6 +179,7 @@ pub(super) fn old_snapshot_ignored(test: Graded) {
         script.wait_for_cut(7);
         script.restart();
         check_old_snapshot_after_restart(script);
+        late::older_snapshot_while_busy(script, entry_id(7, term));
     });
 }
 

@@ -149,6 +149,41 @@ pub(super) fn newer_snapshot_stays(script: &mut Script) {
     check("a delayed InstallSnapshot up to entry 8");
 }
 
+/// S0's log ends with `last`. Two snapshots arrive, the older one second, while its service is too busy to take either.
+pub(super) fn older_snapshot_while_busy(script: &Script, last: EntryId) {
+    let busy_at = last.index + 1;
+    let older = entry_id(last.index + 10, TERM);
+    let newer = entry_id(last.index + 12, TERM);
+    let has_received = |index| script.applied().iter().any(|message| index_of(message) == index);
+    script.slow_at(busy_at, SLOW);
+    let term = script.append_as_leader(1, append(TERM, 1, last, &[TERM; 8], last.index + 8)).term;
+    // Other checkpoints charge for entries and snapshots that never reach the service, or the disk.
+    script.wait_for_service(Duration::from_millis(5), || has_received(busy_at));
+    script.install_snapshot(1, snapshot(term, 1, newer));
+    script.install_snapshot(1, snapshot(term, 1, older));
+    script.wait_for_service(Duration::from_millis(5), || has_received(older.index) || has_received(newer.index));
+    script.sleep(SLOW);
+    let rule = rule::SERVICE_NEVER_GOES_BACK;
+    let expected = format!(
+        "S0, which has a snapshot up to entry {} for its busy service, ignores one up to entry {}",
+        newer.index, older.index
+    );
+    script.expect_of_save(
+        rule,
+        &expected,
+        script.disk().last_included != older && script.disk_snapshot() != snapshot(term, 1, older).snapshot,
+        format_args!(
+            "S0 acknowledged a snapshot up to entry {}, but then saved one up to entry {}",
+            newer.index, older.index
+        ),
+    );
+    let applied = script.applied();
+    if let Some(message) = applied.last().filter(|message| index_of(message) == older.index) {
+        let seen = format!("S0's service received the snapshot up to entry {}, not the newer one", older.index);
+        script.fail_on_applied(message, rule, expected, seen);
+    }
+}
+
 pub(super) fn snapshot_overtakes_entries(script: &mut Script) {
     script.slow_at(1, SLOW);
     script.replicate(1, append(TERM, 1, NO_ENTRY, &[TERM; 8], 8));
