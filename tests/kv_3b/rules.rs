@@ -14,6 +14,9 @@ const EARLY: u64 = 0xc1;
 /// The client that reads from a leader which has only just installed a snapshot.
 const LATE: u64 = 0xc8;
 
+/// The client whose old request fills the log.
+const MOVED_ON: u64 = 0xc4;
+
 /// The client whose duplicate arrives before any snapshot.
 const CONTROL: u64 = 0xc9;
 
@@ -32,6 +35,7 @@ pub(super) fn snapshot_at_limit(test: Graded) {
             script.check_log_stays_short("gets", |number, key| get_of(EARLY, number, key));
         } else {
             script.check_log_stays_short("duplicate writes", |_, key| append_of(EARLY, 1, key, ""));
+            script.check_log_stays_short_with_old(|number, key| append_of(MOVED_ON, number, key, ""));
         }
         script.check_snapshot_index(|client, value| put_of(client, 1, "busy", value));
     });

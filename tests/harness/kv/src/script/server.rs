@@ -192,11 +192,34 @@ impl ServiceScript {
     where
         R: Request<Reply = Result<T, WrongLeader>> + Clone + Debug,
     {
+        self.fill_log(what, |number, key| _ = self.ask(&request(number, key)));
+    }
+
+    /// Like [`ServiceScript::check_log_stays_short`], for duplicates of a request whose client has moved on. A server
+    /// may log those even if it answers the latest request from the session, and it need not reply.
+    pub fn check_log_stays_short_with_old<T: Clone + 'static, R>(&self, request: impl Fn(u64, &str) -> R)
+    where
+        R: Request<Reply = Result<T, WrongLeader>> + Clone + Debug,
+    {
+        self.fill_log("old duplicates", |number, key| {
+            if number == 1 {
+                self.ask(&request(1, key));
+                self.ask(&request(2, key));
+            }
+            let late = self.send(&request(1, key));
+            self.raft.wait_until(Duration::from_secs(2), SCRIPT_POLL, || late.is_over());
+        });
+    }
+
+    /// Calls `send` with sequence numbers from 1 and a long key, and checks that the log stays short.
+    fn fill_log(&self, what: &str, send: impl Fn(u64, &str)) {
         /// With this key, the requests add up to more than eight times the limit.
         const REQUESTS: u64 = 20;
         let key = "k".repeat(500);
         self.context.probe(format_args!("log filled by {what}"));
-        (1..=REQUESTS).for_each(|number| _ = self.ask(&request(number, &key)));
+        for number in 1..=REQUESTS {
+            send(number, &key);
+        }
         self.check_log_is_short(&format!(
             "{REQUESTS} {what}.\nTheir entries change no value, but they still take up space."
         ));
