@@ -246,6 +246,18 @@ fn a_chapter_keeps_the_anchors_of_its_page_of_rules() {
     }
 }
 
+/// Courses also link to the sections that moved to the debugging reference.
+#[test]
+fn the_debugging_chapter_keeps_the_anchors_of_its_reference() {
+    for folder in LANGUAGES {
+        let chapters = chapters_in(folder);
+        let kept = anchors(&chapters["debugging.md"]);
+        for title in sections(&chapters["debugging-reference.md"]) {
+            assert!(anchors(&format!("## {title}")).is_subset(&kept), "{folder}: {title}");
+        }
+    }
+}
+
 #[test]
 fn every_question_has_an_answer() {
     for (name, text) in chapters() {
