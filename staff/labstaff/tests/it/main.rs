@@ -8,6 +8,7 @@ mod foreign;
 mod hidden;
 mod imports;
 mod pasting;
+mod readme;
 mod released;
 mod rules;
 mod seed_target;
