@@ -161,7 +161,9 @@ pub(super) fn older_snapshot_while_busy(script: &Script, last: EntryId) {
     script.wait_for_service(Duration::from_millis(5), || has_received(busy_at));
     script.install_snapshot(1, snapshot(term, 1, newer));
     script.install_snapshot(1, snapshot(term, 1, older));
-    script.wait_for_service(Duration::from_millis(5), || has_received(older.index) || has_received(newer.index));
+    script.wait_for_service(Duration::from_millis(5), || {
+        has_received(older.index) || has_received(newer.index)
+    });
     script.sleep(SLOW);
     let rule = rule::SERVICE_NEVER_GOES_BACK;
     let expected = format!(
@@ -179,7 +181,8 @@ pub(super) fn older_snapshot_while_busy(script: &Script, last: EntryId) {
     );
     let applied = script.applied();
     if let Some(message) = applied.last().filter(|message| index_of(message) == older.index) {
-        let seen = format!("S0's service received the snapshot up to entry {}, not the newer one", older.index);
+        let seen =
+            format!("S0's service received the snapshot up to entry {}, not the newer one", older.index);
         script.fail_on_applied(message, rule, expected, seen);
     }
 }

@@ -66,7 +66,8 @@ fn it_gives_the_measured_times_in_minutes() {
         let (_, row) = benchmarks.split_once(&format!("{command} | ")).expect("the command was measured");
         let elapsed = row.split(" |").next().unwrap_or_default().replace(',', "");
         let seconds: Vec<f64> = elapsed.split(' ').filter_map(|word| word.parse().ok()).collect();
-        let minutes: Vec<String> = seconds.iter().map(|seconds| (seconds / 60.0).round().to_string()).collect();
+        let minutes: Vec<String> =
+            seconds.iter().map(|seconds| (seconds / 60.0).round().to_string()).collect();
         assert_says("README.md", &format!("{phrase} {}", minutes.join(" to ")));
     }
 }

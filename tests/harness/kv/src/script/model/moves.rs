@@ -2,7 +2,9 @@
 
 use harness_core::node_of;
 use harness_raft::{append, entry_id, snapshot};
-use labraft::{AppendEntriesArgs, Bytes, EntryId, Index, InstallSnapshotArgs, PersistentState, Persister, Term};
+use labraft::{
+    AppendEntriesArgs, Bytes, EntryId, Index, InstallSnapshotArgs, PersistentState, Persister, Term,
+};
 use labrpc::Disk;
 
 use super::plan::{Filler, Move};
