@@ -178,36 +178,9 @@ pub(super) fn old_snapshot_ignored(test: Graded) {
         );
         script.wait_for_cut(7);
         script.restart();
-        check_old_snapshot_after_restart(script);
+        late::check_old_snapshot_after_restart(script);
         late::older_snapshot_while_busy(script, entry_id(7, term));
     });
-}
-
-/// S0 has restarted with a snapshot up to entry 7. It knows of no later commit, but the entries in the snapshot are
-/// guaranteed to be committed.
-fn check_old_snapshot_after_restart(script: &Script) {
-    let before = script.disk_snapshot();
-    let term = script.lead(1);
-    script.install_snapshot(1, snapshot(term, 1, entry_id(5, 3)));
-    script.sleep(Duration::from_millis(50));
-    let covered = script.disk().last_included.index;
-    let rule = rule::SERVICE_NEVER_GOES_BACK;
-    let expected = "S0, restarted with a snapshot up to entry 7, ignores one up to entry 5";
-    script.expect_of_save(
-        rule,
-        expected,
-        covered == 7,
-        format_args!("S0, which had a snapshot up to entry 7, now has one up to entry {covered}"),
-    );
-    script.expect_of_save(
-        rule,
-        expected,
-        script.disk_snapshot() == before,
-        "S0's snapshot still ends with entry 7, but its bytes have changed",
-    );
-    if let Some(older) = script.applied().iter().find(|message| index_of(message) < 7) {
-        script.fail_on_applied(older, rule, expected, format_args!("S0's service received {older:?} again"));
-    }
 }
 
 /// Like AppendEntries, snapshots from the current leader reset the election timer, even if they contain nothing new.
