@@ -92,11 +92,11 @@ fn run_ungraded(
 ) -> (Report<()>, Trace) {
     let servers = trace.servers;
     let outputs = Outputs::new(trace, FaultSelection::default());
-    let writer = outputs.trace.clone();
+    let results = outputs.clone();
     let report = labrpc::run(&Config { leaves_threads: true, ..config }, move |world| {
         body(&Context::new(world, servers, Scope::Snapshots, decoder, outputs));
     });
-    let trace = std::mem::take(&mut *writer.lock()).finish(report.nodes.clone());
+    let trace = results.take_trace().finish(report.nodes.clone());
     (report, trace)
 }
 
