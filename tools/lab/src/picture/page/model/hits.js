@@ -94,7 +94,8 @@ class Hits {
 
   /** @param {Omit<Hit, "order">} hit */
   ordered(hit) {
-    return { ...hit, order: this.orderOf(hit) ?? [] };
+    // A busy line has 100,000 hits, so they are not copied.
+    return Object.assign(hit, { order: this.orderOf(hit) ?? [] });
   }
 
   /** @param {Set<number>} statements */
@@ -147,13 +148,13 @@ class Hits {
     }
     /** @type {Hit[]} */
     const hits = [];
-    /** @type {Map<string, number>} By node and path, the number of inputs whose output has not appeared yet. */
+    /** @type {Map<number, number>} By node and path, the number of inputs whose output has not appeared yet. */
     const pending = new Map();
     execution.data?.path.forEach((path, row) => {
       const event = execution.events[row];
       if (!paths.has(path) || withSteps.has(event) || (this.isComplete && run.at[event] <= run.stop)) return;
       const node = run.node[event];
-      const key = `${node} ${path}`;
+      const key = node * this.paths.length + path;
       const count = pending.get(key) ?? 0;
       const isInput = INPUTS.includes(run.kind[event]);
       if (isInput) pending.set(key, count + 1);
