@@ -30,11 +30,13 @@ pub fn record_example(
     example: impl FnOnce(World) + Send + 'static,
 ) -> TraceFile {
     let config = Config { record: Recording::Details, ..Config::new(seed) };
-    let (report, mut trace) = run_ungraded(config, Trace::new(0, false, false), decoder, move |context| {
+    let (report, outputs) = run_ungraded(config, Trace::new(0, false, false), decoder, move |context| {
         context.observe(Rc::new(Observers::default()));
         example(context.world().clone());
     });
-    let Report { outcome, trace_hash, virtual_time, .. } = report;
+    let Report { outcome, trace_hash, virtual_time, nodes, .. } = report;
+    // An example is not the reader's code, so its lines and waits are left out.
+    let mut trace = std::mem::take(&mut *outputs.trace.lock()).finish(nodes);
     let said = said_by_nodes(&mut trace);
     let verdict = outcome.err().map(|failure| {
         let Cause::Stopped { message } = failure.cause else {
@@ -77,11 +79,11 @@ pub fn run_benchmark(
     body: impl FnOnce(&Context) + Send + 'static,
 ) -> (Duration, Trace) {
     let config = Config { time_limit: Duration::MAX, step_limit: u64::MAX, record, ..Config::new(seed) };
-    let (report, trace) = run_ungraded(config, Trace::new(servers, true, true), decoder, body);
+    let (report, outputs) = run_ungraded(config, Trace::new(servers, true, true), decoder, body);
     if let Err(failure) = report.outcome {
         panic!("the benchmark failed: {failure}");
     }
-    (report.virtual_time, trace)
+    (report.virtual_time, outputs.take_trace().finish(report.nodes))
 }
 
 fn run_ungraded(
@@ -89,15 +91,14 @@ fn run_ungraded(
     trace: Trace,
     decoder: &'static Decoder,
     body: impl FnOnce(&Context) + Send + 'static,
-) -> (Report<()>, Trace) {
+) -> (Report<()>, Outputs) {
     let servers = trace.servers;
     let outputs = Outputs::new(trace, FaultSelection::default());
     let results = outputs.clone();
     let report = labrpc::run(&Config { leaves_threads: true, ..config }, move |world| {
         body(&Context::new(world, servers, Scope::Snapshots, decoder, outputs));
     });
-    let trace = results.take_trace().finish(report.nodes.clone());
-    (report, trace)
+    (report, results)
 }
 
 /// The states that the nodes logged, each with the event that ended it.
