@@ -98,7 +98,9 @@ function shortcutFor(page, key, hasShift) {
     l: () => focus("#events"),
     "?": () => byId("help").showPopover(),
   }[key];
-  const control = [...document.querySelectorAll("button")].find((one) => one.ariaKeyShortcuts === key && one.checkVisibility());
+  /** @param {string} shortcut */
+  const buttonFor = (shortcut) => [...document.querySelectorAll("button")].find((one) => one.ariaKeyShortcuts === shortcut && one.checkVisibility());
+  const control = (hasShift && buttonFor(`Shift+${key}`)) || buttonFor(key);
   const click = control && (() => control.click());
   return page.mode === "cluster" ? click ?? navigate : navigate ?? click;
 }
