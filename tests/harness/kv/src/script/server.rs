@@ -192,7 +192,8 @@ impl ServiceScript {
     where
         R: Request<Reply = Result<T, WrongLeader>> + Clone + Debug,
     {
-        self.fill_log(what, |number, key| _ = self.ask(&request(number, key)));
+        let key = long_key();
+        self.fill_log(what, |number| _ = self.ask(&request(number, &key)));
     }
 
     /// Like [`ServiceScript::check_log_stays_short`], for duplicates of a request whose client has moved on. A server
@@ -201,24 +202,23 @@ impl ServiceScript {
     where
         R: Request<Reply = Result<T, WrongLeader>> + Clone + Debug,
     {
-        self.fill_log("old duplicates", |number, key| {
-            if number == 1 {
-                self.ask(&request(1, key));
-                self.ask(&request(2, key));
-            }
-            let late = self.send(&request(1, key));
+        let key = long_key();
+        let old = request(1, &key);
+        self.ask(&old);
+        self.ask(&request(2, &key));
+        self.fill_log("old duplicates", |_| {
+            let late = self.send(&old);
             self.raft.wait_until(Duration::from_secs(2), SCRIPT_POLL, || late.is_over());
         });
     }
 
-    /// Calls `send` with sequence numbers from 1 and a long key, and checks that the log stays short.
-    fn fill_log(&self, what: &str, send: impl Fn(u64, &str)) {
-        /// With this key, the requests add up to more than eight times the limit.
+    /// Calls `send` with sequence numbers from 1, and checks that the log stays short.
+    fn fill_log(&self, what: &str, send: impl Fn(u64)) {
+        /// With [`long_key`], the requests add up to more than eight times the limit.
         const REQUESTS: u64 = 20;
-        let key = "k".repeat(500);
         self.context.probe(format_args!("log filled by {what}"));
         for number in 1..=REQUESTS {
-            send(number, &key);
+            send(number);
         }
         self.check_log_is_short(&format!(
             "{REQUESTS} {what}.\nTheir entries change no value, but they still take up space."
@@ -291,4 +291,9 @@ pub fn append_of(client: u64, number: u64, key: &str, value: &str) -> PutAppendA
 pub fn swap_of(client: u64, number: u64, key: &str, expected: &str, new: &str) -> SwapArgs {
     let (key, expected, new) = (key.into(), expected.into(), new.into());
     SwapArgs { key, expected, new, client: ClientId(client), number }
+}
+
+/// A key with which a few requests fill a log.
+fn long_key() -> String {
+    "k".repeat(500)
 }
