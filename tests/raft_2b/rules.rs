@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use harness::{
     AGREED_WITHIN, FollowerLog, Graded, HeardOften, NO_ENTRY, POLL_INTERVAL, RaftRequest, Script, append,
-    command, entry_id, last_log_entry, rule, vote_request_with,
+    command, entry_id, rule, vote_request_with,
 };
 use labraft::{AppendEntriesArgs, AppendEntriesReply, ApplyMsg, EntryId, RequestVoteReply, Term};
 use labrpc::Request;
@@ -134,7 +134,7 @@ pub(super) fn old_append_after_newer(test: Graded) {
             (entry_id(1, 4), "the old heartbeat after entry 1 removed entries 2 to 4"),
             (entry_id(6, 5), "S0 appended the two entries of the older message a second time"),
         ];
-        check_last(script, entry_id(1, 4), entry_id(4, 5), &causes);
+        candidates::check_last(script, entry_id(1, 4), entry_id(4, 5), &causes);
         overlaps::later_leaders_overtake(script);
     });
 }
@@ -161,7 +161,7 @@ pub(super) fn conflict_cuts_tail(test: Graded) {
             (entry_id(1, 1), "S0 deleted entry 2 of term 1, but did not store entry 2 of term 2"),
             (entry_id(5, 2), "S0 appended the leader's entry 2 after the entries that conflict with it"),
         ];
-        check_last(script, entry_id(1, 1), entry_id(2, 2), &causes);
+        candidates::check_last(script, entry_id(1, 1), entry_id(2, 2), &causes);
     });
 }
 
@@ -441,43 +441,5 @@ fn append_accepted(script: &Script, args: AppendEntriesArgs, what: &str) {
         format_args!("S0 accepts {what}, because the logs match up to that point"),
         script.append_entries(1, args).success,
         format_args!("S0 rejected {text}"),
-    );
-}
-
-/// Waits until S0 starts an election in a term above `after`, and returns the last entry that it advertises. Fails
-/// the run if S0 advertises an empty log despite having the entry `first`.
-fn claimed_last(script: &mut Script, after: Term, first: EntryId) -> EntryId {
-    script.forget();
-    let (_, args) = script.wait_for_candidate(after);
-    let last = last_log_entry(&args);
-    if last == NO_ENTRY {
-        let has_first = script.append_entries(1, append(args.term + 10, 1, first, &[], 0)).success;
-        script.expect_of_last_request(
-            rule::CANDIDATE_NAMES_LAST,
-            "S0's RequestVote carries the index and term of its last entry",
-            !has_first,
-            format_args!(
-                "S0's RequestVote gives 0@0 as its last entry, but its log is not empty: it accepts a \
-                 heartbeat that follows entry {first}"
-            ),
-        );
-    }
-    last
-}
-
-/// Checks the last entry that S0 advertises when it starts an election. `first` is an entry that S0 is known to have,
-/// and `causes` explains some likely wrong values.
-fn check_last(script: &mut Script, first: EntryId, expected: EntryId, causes: &[(EntryId, &str)]) {
-    let last = claimed_last(script, 0, first);
-    let cause = causes.iter().find(|(shown, _)| *shown == last);
-    let cause = cause.map_or(String::new(), |(_, cause)| format!(": {cause}"));
-    let asks_with = |last: EntryId| format!("votes with last entry {} of term {}", last.index, last.term);
-    // No truncation can raise the term of an entry.
-    let is_misnamed = cause.is_empty() && last.term > expected.term;
-    script.expect_of_last_request(
-        if is_misnamed { rule::CANDIDATE_NAMES_LAST } else { rule::ONLY_CONFLICTS_GO },
-        format_args!("S0 requests {}", asks_with(expected)),
-        last == expected,
-        format_args!("S0 requested {}{cause}", asks_with(last)),
     );
 }

@@ -2,10 +2,10 @@
 //!
 //! A candidate may read its log long before its request arrives, so these checks run only while that log cannot change.
 
-use harness::{NO_ENTRY, Script, append, entry_id, rule};
+use harness::{NO_ENTRY, Script, append, entry_id, last_log_entry, rule};
 use labraft::{EntryId, Term};
 
-use super::{append_accepted, claimed_last};
+use super::append_accepted;
 
 /// Gives S0 the log [1, 1, 2]. On even seeds it grows one entry at a time, and S0 starts an election after each.
 pub(super) fn store_three_entries(script: &mut Script) {
@@ -39,4 +39,42 @@ pub(super) fn check_names_last(script: &mut Script, term: Term, last: EntryId) {
             "S0 has accepted entries up to {last}, but its RequestVote gives {claimed} as its last entry"
         ),
     );
+}
+
+/// Checks the last entry that S0 advertises when it starts an election. `first` is an entry that S0 is known to have,
+/// and `causes` explains some likely wrong values.
+pub(super) fn check_last(script: &mut Script, first: EntryId, expected: EntryId, causes: &[(EntryId, &str)]) {
+    let last = claimed_last(script, 0, first);
+    let cause = causes.iter().find(|(shown, _)| *shown == last);
+    let cause = cause.map_or(String::new(), |(_, cause)| format!(": {cause}"));
+    let asks_with = |last: EntryId| format!("votes with last entry {} of term {}", last.index, last.term);
+    // No truncation can raise the term of an entry.
+    let is_misnamed = cause.is_empty() && last.term > expected.term;
+    script.expect_of_last_request(
+        if is_misnamed { rule::CANDIDATE_NAMES_LAST } else { rule::ONLY_CONFLICTS_GO },
+        format_args!("S0 requests {}", asks_with(expected)),
+        last == expected,
+        format_args!("S0 requested {}{cause}", asks_with(last)),
+    );
+}
+
+/// Waits until S0 starts an election in a term above `after`, and returns the last entry that it advertises. Fails
+/// the run if S0 advertises an empty log despite having the entry `first`.
+pub(super) fn claimed_last(script: &mut Script, after: Term, first: EntryId) -> EntryId {
+    script.forget();
+    let (_, args) = script.wait_for_candidate(after);
+    let last = last_log_entry(&args);
+    if last == NO_ENTRY {
+        let has_first = script.append_entries(1, append(args.term + 10, 1, first, &[], 0)).success;
+        script.expect_of_last_request(
+            rule::CANDIDATE_NAMES_LAST,
+            "S0's RequestVote carries the index and term of its last entry",
+            !has_first,
+            format_args!(
+                "S0's RequestVote gives 0@0 as its last entry, but its log is not empty: it accepts a \
+                 heartbeat that follows entry {first}"
+            ),
+        );
+    }
+    last
 }

@@ -12,7 +12,7 @@ use harness::{
 use labgrading::Class;
 use labraft::{AppendEntriesArgs, ConflictHint, EntryId, RequestVoteReply, Term};
 
-use super::claimed_last;
+use super::candidates::claimed_last;
 
 /// A term far above any that S0 could have reached on its own.
 const TERM: Term = 1_000;
