@@ -285,3 +285,23 @@ impl Display for Candidate {
         Ok(())
     }
 }
+// release: omit begin
+
+#[cfg(test)]
+mod tests {
+    use clap::ValueEnum;
+
+    use super::{Stage, passes};
+    use crate::search::report::FAULTS;
+
+    #[test]
+    fn the_readme_gives_the_largest_number_of_faults() {
+        let readme = include_str!("../../../../README.md");
+        for &stage in Stage::value_variants() {
+            let most = passes(stage, 3).map(|(_, kinds)| kinds.len()).max().expect("there are passes");
+            let phrase = format!("a failing run with at most {}", FAULTS[most]);
+            assert!(readme.contains(&phrase), "for {stage}, README.md should say: {phrase}");
+        }
+    }
+}
+// release: omit end
