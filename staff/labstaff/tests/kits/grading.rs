@@ -52,7 +52,9 @@ fn every_submission_gets_its_own_result() {
         .flat_map(|name| [format!("{name}.json"), format!("{name}.txt"), format!("{name}/index.html")]);
     let of_all = [
         ".raftlab-files",
+        ".raftlab-lock",
         "class-1.control",
+        "class-decisions.json",
         "class-projector.html",
         "class.html",
         "class.json",
