@@ -258,7 +258,13 @@ pub(crate) fn update(
     mut file: ResultFile,
     report: &Report,
 ) -> Result<Details, Error> {
-    if file.show(report) { save(out, name, &file) } else { file.details().ok_or_else(|| damaged(name)) }
+    let is_changed = file.show(report);
+    let [_, _, page] = ownership::result_files(name);
+    if is_changed || !out.path().join(page).exists() {
+        save(out, name, &file)
+    } else {
+        file.details().ok_or_else(|| damaged(name))
+    }
 }
 
 /// Says so if a grade differs from the `stored` one.
@@ -272,10 +278,12 @@ pub(crate) fn tell_change(plan: &Plan, name: &str, stored: &str, report: &Report
 fn save(out: &Folder, name: &str, file: &ResultFile) -> Result<Details, Error> {
     let details = file.details().ok_or_else(|| damaged(name))?;
     let [data, text, page] = ownership::result_files(name);
-    out.write(&page, feedback(&file.shown, &details, Scaling::default()).html())?;
+    // An interruption can leave the files with different grades. The page is missing until all agree, so that `update`
+    // renders them again, even if the grade has since returned to the stored one.
+    out.remove(&page)?;
     out.write(&text, transcript(&file.shown, &details))?;
-    // This file is written last because it marks the submission as graded.
     out.write(&data, file.text())?;
+    out.write(&page, feedback(&file.shown, &details, Scaling::default()).html())?;
     Ok(details)
 }
 
