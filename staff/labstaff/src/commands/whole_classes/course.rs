@@ -95,6 +95,17 @@ impl Course {
         Ok(collect::combine(&self.catalog, &self.parse(&format!("@out {options}")))?.1)
     }
 
+    /// Like `collect_with`, but a folder in the place of Bob's transcript stops the command between his files.
+    pub(super) fn collect_cut_short(&self, options: &str) -> Result<Vec<Report>, Error> {
+        let transcript = self.path("out/bob.txt");
+        std::fs::rename(&transcript, self.path("aside")).unwrap();
+        std::fs::create_dir(&transcript).unwrap();
+        let result = self.collect_with(options);
+        std::fs::remove_dir(&transcript).unwrap();
+        std::fs::rename(self.path("aside"), &transcript).unwrap();
+        result
+    }
+
     /// Returns the output, and the summary with its lines unwrapped.
     pub(super) fn export(&self, format: &str, options: &str) -> Result<(String, String), Error> {
         let (output, summary) = export::export(&self.parse(&format!("{format} @out {options}")))?;

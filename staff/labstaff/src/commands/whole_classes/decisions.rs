@@ -263,15 +263,7 @@ fn feedback_drops_a_waiver_that_was_interrupted_and_then_undone() {
     course.grade(TESTS).unwrap();
     let page = course.path("out/bob/index.html");
     let before = fs::read_to_string(&page).unwrap();
-
-    // A folder in the transcript's place stops the command between Bob's files.
-    let transcript = course.path("out/bob.txt");
-    fs::rename(&transcript, course.path("aside")).unwrap();
-    fs::create_dir(&transcript).unwrap();
-    assert_refused(course.collect_with("--weight 2a::re_election=0"), "bob.txt");
-    fs::remove_dir(&transcript).unwrap();
-    fs::rename(course.path("aside"), &transcript).unwrap();
-
+    assert_refused(course.collect_cut_short("--weight 2a::re_election=0"), "bob.txt");
     course.collect_with("--weight 2a::re_election=default").unwrap();
     assert_eq!(fs::read_to_string(&page).unwrap(), before);
 }

@@ -228,16 +228,12 @@ impl Term {
     /// If it `is_cut_short`, the command stops at the first change to Bob's files.
     fn collect(&mut self, decision: Decision, is_cut_short: bool) {
         println!("collect {decision:?} {is_cut_short}");
-        let transcript = self.course.path("out/bob.txt");
-        if is_cut_short {
-            fs::rename(&transcript, self.course.path("aside")).unwrap();
-            fs::create_dir(&transcript).unwrap();
-        }
-        let result = self.course.collect_with(&self.options(decision));
-        if is_cut_short {
-            fs::remove_dir(&transcript).unwrap();
-            fs::rename(self.course.path("aside"), &transcript).unwrap();
-        }
+        let options = self.options(decision);
+        let result = if is_cut_short {
+            self.course.collect_cut_short(&options)
+        } else {
+            self.course.collect_with(&options)
+        };
         let percent = self.percent();
         if !self.folders[0].collect(decision, percent) {
             assert_refused(result, "have no result yet");
