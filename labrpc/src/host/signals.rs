@@ -77,13 +77,45 @@ impl Drop for HandlerStack {
 }
 
 /// Reports a stuck thread. Runs on that thread's own stack.
-extern "C" fn on_ask(_signal: libc::c_int, _info: *mut libc::siginfo_t, _context: *mut libc::c_void) {
+extern "C" fn on_ask(_signal: libc::c_int, _info: *mut libc::siginfo_t, context: *mut libc::c_void) {
     let Some(kernel) = current() else { return };
     let Some(suspicion) = Vitals::here().and_then(|vitals| vitals.suspicion()) else { return };
+    // SAFETY: the operating system passes a valid `context`, and from here on the handler does not return.
+    unsafe { point_inside_instruction(context.cast()) };
     let (frames, is_waiting) = innermost_frames();
     let blocked = suspicion == Suspicion::Blocked || is_waiting;
     report_fatal(&kernel, |place| Cause::Stuck { place, blocked, frames });
 }
+
+/// Adds 1 to the address at which the thread was interrupted, so that a backtrace finds that instruction's line.
+///
+/// std treats each address in a backtrace as a return address, and looks up the byte before it. Before the first
+/// instruction of a loop, that byte is outside the loop, and is often padding that has no line.
+///
+/// # Safety
+///
+/// `context` is that of the running signal handler, which must not return afterwards.
+#[cfg(target_arch = "x86_64")]
+unsafe fn point_inside_instruction(context: *mut libc::ucontext_t) {
+    // SAFETY: the caller passes a valid context.
+    let address = unsafe { &mut (*context).uc_mcontext.gregs[libc::REG_RIP as usize] };
+    // SAFETY: the thread was about to execute this byte.
+    let opcode = unsafe { *(*address as *const u8) };
+    // push, pop, pushf, popf, ret and leave take one byte and move the stack pointer. At the next byte, the unwinder
+    // would assume that they had run, and lose the callers.
+    if !matches!(opcode, 0x50..=0x5f | 0x9c | 0x9d | 0xc3 | 0xc9) {
+        *address += 1;
+    }
+}
+
+#[cfg(target_arch = "aarch64")]
+unsafe fn point_inside_instruction(context: *mut libc::ucontext_t) {
+    // SAFETY: the caller passes a valid context. Every instruction takes four bytes.
+    unsafe { (*context).uc_mcontext.pc += 1 };
+}
+
+#[cfg(not(any(target_arch = "x86_64", target_arch = "aarch64")))]
+unsafe fn point_inside_instruction(_context: *mut libc::ucontext_t) {}
 
 /// Reports a stack overflow, and leaves all other memory faults to the previous handler. Runs on the handler
 /// stack.

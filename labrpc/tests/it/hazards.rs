@@ -57,12 +57,12 @@ fn child() {
     panic!("the run ended: {:?}", report.outcome);
 }
 
+/// The loop is a single instruction, so the thread is always interrupted at its start. That is the hardest case: the
+/// byte before it is not part of the loop.
+#[expect(clippy::empty_loop)]
 fn endless_loop() {
     thread::sleep(ms(5));
-    let mut turns = 0_u64;
-    loop {
-        turns = black_box(turns.wrapping_add(1));
-    }
+    loop {}
 }
 
 fn std_lock() {
@@ -106,13 +106,7 @@ fn depth(n: u64) -> u64 {
 
 #[test]
 fn an_endless_loop_is_reported() {
-    // The column depends on where in the loop the thread was interrupted, so compare only the line.
-    let text = last_words("loop");
-    let without_column = |line: &str| match line.rsplit_once(':') {
-        Some((place, _)) if line.contains("endless loop") => place.to_owned(),
-        _ => line.to_owned(),
-    };
-    assert_snapshot!(text.lines().map(without_column).collect::<Vec<_>>().join("\n"));
+    assert_snapshot!(last_words("loop"));
 }
 
 #[test]
