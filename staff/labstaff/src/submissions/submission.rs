@@ -249,7 +249,7 @@ mod tests {
     #[test]
     fn a_skeleton_of_any_release_yields_to_the_work() {
         let old = unpack::contents(&[kit().root().join("staff/released/skeletons.tar.gz")]).unwrap();
-        assert_eq!(old.len(), 19);
+        assert_eq!(old.len(), 25);
         let all = old.into_iter().map(|(path, content)| (path, content.unwrap()));
         for (path, skeleton) in all.chain([(RAFT.into(), kit_file(RAFT))]) {
             let name = path.rsplit('/').next().unwrap();
