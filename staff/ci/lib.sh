@@ -11,7 +11,7 @@ tools=${XDG_CACHE_HOME:-$HOME/.cache}/raftlab/ci-tools
 work=$(mktemp -d)
 lab=
 # The last release, which this checkout must stay compatible with.
-release=0418c989
+release=4b846a7a
 
 clean_up() {
     # shellcheck disable=SC2046

@@ -140,6 +140,21 @@ fn a_released_archive_still_has_every_answer() {
     expect(released.path(), &["answer", "2e"], 2, "The stages with answers are 2a, 2b, 2c, 2d, 3a, 3b.");
 }
 
+/// The archive is from commit 4b846a7a. Its learner edited the skeleton, and applied 2A and then task 1 of 2B.
+#[test]
+fn answers_that_a_released_kit_applied_can_be_undone() {
+    let folder = kit(&WITH_ANSWERS);
+    let kit = folder.path();
+    let packed =
+        fs::File::open(workspace().join("staff/released/applied-answers.tar.gz")).expect("it exists");
+    tar::Archive::new(flate2::read::GzDecoder::new(packed)).unpack(kit).expect("it can be unpacked");
+    expect(kit, &["answer"], 0, "// The answer to task 2 of 2B");
+    expect(kit, &["answer", "--undo"], 0, "Restored your files");
+    assert_eq!(stages_with_todos(&read(&kit.join(RAFT))), ["2B", "2C", "2D"].into());
+    expect(kit, &["answer", "--undo"], 0, "Restored your files");
+    assert!(read(&kit.join(RAFT)).ends_with("// My own work.\n"));
+}
+
 #[test]
 fn a_courses_kit_never_has_answers() {
     let folder = kit(&WITH_ANSWERS);

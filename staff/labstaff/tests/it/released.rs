@@ -104,6 +104,18 @@ fn a_trace_file_keeps_its_gap_and_its_arms() {
     assert!(file.report.is_some());
 }
 
+/// The file is from commit 4b846a7a.
+#[test]
+fn a_trace_file_keeps_its_selects_and_its_scripted_servers() {
+    let sample = workspace().join("staff/released/selects.trace");
+    let (_, file) = PackedTrace::read(&sample).expect("it is read");
+    let stored: Value = serde_json::from_str(&file.write()).expect("it is JSON");
+    assert_eq!(stored["scripted"], serde_json::json!([2, 3]));
+    let waits = stored["execution"]["waits"]["sites"].as_array().expect("it has waits");
+    assert!(waits.iter().any(|wait| wait["kind"] == "select"));
+    assert!(file.report.is_some() && file.steps.is_some());
+}
+
 /// The files are from commit 97f93202.
 #[test]
 fn signed_and_listed_outputs_are_replaced_without_a_backup() {
@@ -195,6 +207,22 @@ fn a_full_waiver_is_kept_until_it_is_undone() {
     assert!(said(&["export", "csv", out]).contains(waived));
     said(&["collect", out, "--weight", "2a::vote_table=default"]);
     assert!(said(&["export", "csv", out]).contains("bob,graded,18,22,21,1 safety; 20 % off"));
+}
+
+/// The folder is from commit 4b846a7a.
+#[test]
+fn recorded_decisions_are_kept_until_they_are_undone() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    copy_folder(&workspace().join("staff/released/grades-decided"), folder.path());
+    let out = path(folder.path());
+    let decided =
+        "bob,graded,18,22,21,1 safety; 20 % off (days late: 2); 1 test reweighted; adjusted by +1 (Appeal)";
+    assert!(said(&["export", "csv", out]).contains(decided));
+    said(&["collect", out]);
+    assert!(said(&["export", "csv", out]).contains(decided));
+    assert!(!listing(folder.path()).iter().any(|name| name.ends_with(".bak")));
+    said(&["collect", out, "--weight", "2a::re_election=default"]);
+    assert!(said(&["export", "csv", out]).contains("bob,graded,5,5,4,1 safety; 20 % off"));
 }
 
 /// A copy of the released results.
