@@ -28,6 +28,11 @@ struct CargoMessage {
     message: Option<Diagnostic>,
     target: Option<Target>,
     executable: Option<PathBuf>,
+    #[serde(default)]
+    filenames: Vec<PathBuf>,
+    /// True for an artifact of an earlier build.
+    #[serde(default)]
+    fresh: bool,
 }
 
 #[derive(Deserialize)]
@@ -88,12 +93,14 @@ pub(super) struct Failed {
     /// True if leftovers from an earlier build may be the cause.
     is_doubtful: bool,
     pub(super) located_errors: Vec<LocatedError>,
+    /// The libraries that cargo took from earlier builds.
+    reused: Vec<PathBuf>,
 }
 
 impl From<Error> for Failed {
     fn from(error: Error) -> Failed {
         let is_doubtful = !matches!(error, Error::Interrupted(_));
-        Failed { error, first_error: None, is_doubtful, located_errors: Vec::new() }
+        Failed { error, first_error: None, is_doubtful, located_errors: Vec::new(), reused: Vec::new() }
     }
 }
 
@@ -114,9 +121,11 @@ pub(super) fn with_recovery(
 ) -> Result<Output, Failed> {
     let mark = Mark::set(kit.target())?;
     let mut result = run(kit, command(), what, &mark, traced, log.as_deref_mut());
-    if mark.was_found && result.as_ref().is_err_and(|failed| failed.is_doubtful) {
-        terminal::say("an interrupted build left incomplete files; removing them and rebuilding");
-        mark.clean()?;
+    if let Err(Failed { is_doubtful: true, reused, .. }) = &result
+        && mark.was_found
+        && mark.remove_suspects(reused)?
+    {
+        terminal::say("an interrupted build may have left incomplete libraries; building them again");
         if let Some(log) = &mut log {
             log.clear();
         }
@@ -161,7 +170,7 @@ fn run(
         None => progress.make_room(|| drop(anstream::stderr().write_all(text.as_bytes()))),
     };
     let on_diagnostic = |text: &str| if traced.is_empty() { show(text) } else { held.push_str(text) };
-    let Built { output, first_error, located_errors } =
+    let Built { output, first_error, located_errors, reused } =
         read_messages(kit, output, &activity, is_verbose, on_diagnostic)?;
     if !held.is_empty() && first_error.as_ref().is_none_or(|error| !traced.contains(&error.package.as_str()))
     {
@@ -180,7 +189,11 @@ fn run(
     if status.success() {
         return Ok(output);
     }
-    Err(Failed { located_errors, ..failure(what, first_error, &cargos_own.join().unwrap_or_default()) })
+    Err(Failed {
+        located_errors,
+        reused,
+        ..failure(what, first_error, &cargos_own.join().unwrap_or_default())
+    })
 }
 
 /// Fails if the build has been interrupted.
@@ -210,6 +223,7 @@ struct Built {
     output: Output,
     first_error: Option<FirstError>,
     located_errors: Vec<LocatedError>,
+    reused: Vec<PathBuf>,
 }
 
 /// Reads all of cargo's messages. Passes on compiler errors and, if `is_verbose`, warnings from the student's crates.
@@ -254,6 +268,9 @@ fn read_messages(
         } else if let Some(target) = message.target {
             if target.kind.iter().any(|kind| kind == "lib") {
                 activity.note_library(&package);
+            }
+            if message.fresh && message.executable.is_none() {
+                built.reused.extend(message.filenames);
             }
             built.output.programs.extend(message.executable.map(|program| (target.name, program)));
         }

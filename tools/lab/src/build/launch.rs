@@ -3,7 +3,10 @@
 //! Cargo names its artifacts after a package's path *within* the workspace. So in a target folder that two kits share,
 //! it may take one kit's code for the other's (<https://github.com/rust-lang/cargo/issues/12516>). The first kit owns
 //! such a folder. Once a second one appears, each starts again in a subfolder of its own.
+//!
+//! Commands delete and replace files in the folder's `lab`. So a kit also takes a subfolder if that is someone else's.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
@@ -13,6 +16,7 @@ use labgrading::internal::{CATALOG_TEXT, HINTS_TEXT};
 use labgrading::text::decode;
 use serde::Deserialize;
 
+use super::recovery;
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::os::{self, disk};
@@ -48,10 +52,7 @@ pub fn relaunch(command: &[&str]) -> Result<Option<u8>, Error> {
         if own.is_dir() {
             cargo.arg("--quiet");
         } else {
-            say(format_args!(
-                "Several kits share Cargo's target folder, so this one builds in\n  {}",
-                own.display()
-            ));
+            say(format_args!("Cargo's target folder is shared, so this kit builds in\n  {}", own.display()));
             if is_owner {
                 saved_grades::carry(&target, &own)?;
             }
@@ -87,16 +88,31 @@ fn target_of(kit: &Kit, program: &Path) -> Option<PathBuf> {
     has_program(&target).then_some(target)
 }
 
-/// Makes the kit at `root` the owner of a target folder. False if another kit is.
+/// Makes the kit at `root` the owner of a target folder. False if another kit is, or if its `lab` is someone else's.
 fn claim(target: &Path, root: &Path) -> bool {
     // A kit's usual folder has no marker, so that the two can be moved or copied together.
-    if let Some(kit) = target.parent().filter(|parent| parent.join("tests/catalog.toml").is_file()) {
-        return name_of(kit) == name_of(root);
+    if let Some(kit) = kit_around(target) {
+        return name_of(&kit) == name_of(root);
     }
     let file = target.join(OWNER);
+    if !file.exists() {
+        // Early releases wrote no marker, but each build left its lock.
+        let was_used = target.join(recovery::LOCK).exists();
+        let created = fs::create_dir(target.join("lab"));
+        if !was_used && created.is_err_and(|error| error.kind() == ErrorKind::AlreadyExists) {
+            return false;
+        }
+    }
     // If the folder is read-only, nobody else builds in it.
     let _ = disk::write_first(&file, name_of(root));
     fs::read_to_string(file).ok().is_none_or(|owner| owner == name_of(root))
+}
+
+/// The kit whose usual target folder this is. A link called `target` does not count, because it may lead anywhere.
+pub(crate) fn kit_around(target: &Path) -> Option<PathBuf> {
+    let target = target.canonicalize().ok()?;
+    let kit = target.parent()?;
+    (target.ends_with("target") && kit.join("tests/catalog.toml").is_file()).then(|| kit.into())
 }
 
 fn name_of(root: &Path) -> String {
@@ -109,10 +125,48 @@ fn check_built_in(kit: &Kit) -> Result<(), Error> {
         if present.is_some_and(|(text, _)| text != built_in) {
             return Err(Error::Kit(format!(
                 "this program was built with another version of {path}\n\
-                 Run `cargo clean`, and try again. If you have set Cargo's `build.build-dir`,\n\
-                 end it with {{workspace-path-hash}}, so that kits do not share it."
+                 Run `cargo clean -p labgrading`, and try again. If you have set Cargo's\n\
+                 `build.build-dir`, end it with {{workspace-path-hash}}, so that kits do not\n\
+                 share it."
             )));
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_kit_claims_a_target_folder_unless_its_lab_is_someone_elses() {
+        let folder = tempfile::tempdir().unwrap();
+        let kit = folder.path().join("kit");
+        disk::write(&kit.join("tests/catalog.toml"), "").unwrap();
+        let is_claimed = |target: &str, files: &[&str]| {
+            let target = folder.path().join(target);
+            for file in files {
+                disk::write(&target.join(file), "").unwrap();
+            }
+            claim(&target, &kit) && claim(&target, &kit)
+        };
+        assert!(is_claimed("kit/target", &["lab/status.json"]));
+        assert!(is_claimed("scratch", &["thesis/new.csv"]));
+        assert!(is_claimed("of-an-early-release", &["lab/status.json", recovery::LOCK]));
+        assert!(!is_claimed("physics", &["lab/work/results.csv"]));
+        assert!(!is_claimed("kit/notes", &["lab/work/results.csv"]));
+        assert!(!is_claimed("bin", &["lab"]));
+        assert!(!claim(&folder.path().join("scratch"), &folder.path().join("another-kit")));
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn a_link_called_target_is_not_the_kits_own_folder() {
+        let folder = tempfile::tempdir().unwrap();
+        let kit = folder.path().join("kit");
+        disk::write(&kit.join("tests/catalog.toml"), "").unwrap();
+        disk::write(&folder.path().join("scratch/lab/work/results.csv"), "").unwrap();
+        std::os::unix::fs::symlink("../scratch", kit.join("target")).unwrap();
+        assert!(!claim(&kit.join("target"), &kit));
+    }
 }

@@ -3,7 +3,8 @@
 //! A marker file exists in cargo's target folder from the start of a build until it ends normally. A later build that
 //! finds the marker can tell that a build was interrupted, and that files written since it began may be incomplete.
 //! Cargo rebuilds most such files automatically, so everything is kept at first. If the build then fails in a way
-//! that the student's code does not explain, all of those files are removed and rebuilt.
+//! that the student's code does not explain, those that it has reused are removed and rebuilt. Cargo itself names them,
+//! because the folder may also hold other projects and personal files.
 //!
 //! A build also holds a file lock, which ends with its process. So the marker of a live build is never taken for that of a
 //! dead one: the next build waits for the lock before it looks.
@@ -24,7 +25,7 @@ use crate::terminal::progress::Progress;
 const MARK: &str = "lab-building";
 
 /// The name of the lock file beside it. It is never removed, because two builds could then lock different files.
-const LOCK: &str = "lab-building.lock";
+pub(super) const LOCK: &str = "lab-building.lock";
 
 /// How often a build that waits for the lock checks for Ctrl-C.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -69,10 +70,20 @@ impl Mark {
         remove(&self.path())
     }
 
-    /// Removes everything written since the first interrupted build began.
-    pub(super) fn clean(&self) -> Result<(), Error> {
-        // A work tree in `lab` has its own target folder and its own marker.
-        remove_since(&self.target, self.since - TIME_RESOLUTION, &[MARK, LOCK, "lab"])
+    /// Removes those of a build's `reused` artifacts that were written since the first interrupted build began.
+    /// Returns false if there are none.
+    pub(super) fn remove_suspects(&self, reused: &[PathBuf]) -> Result<bool, Error> {
+        let target = self.target.canonicalize().map_err(|error| Error::file("read", &self.target, &error))?;
+        let mut has_removed = false;
+        for file in reused {
+            let modified = file.symlink_metadata().and_then(|metadata| metadata.modified());
+            let is_recent = modified.is_ok_and(|modified| modified >= self.since - TIME_RESOLUTION);
+            if is_recent && file.canonicalize().is_ok_and(|file| file.starts_with(&target)) {
+                remove(file)?;
+                has_removed = true;
+            }
+        }
+        Ok(has_removed)
     }
 
     fn write(&self, group: &str) -> Result<(), Error> {
@@ -128,30 +139,6 @@ fn read(target: &Path) -> Option<(SystemTime, Option<u32>)> {
     Some((since, words.next().and_then(|group| group.parse().ok())))
 }
 
-/// Removes the files in `folder` that were modified after `since`, except in its entries called `but`.
-fn remove_since(folder: &Path, since: SystemTime, but: &[&str]) -> Result<(), Error> {
-    let unreadable = |error| Error::file("read", folder, &error);
-    for entry in fs::read_dir(folder).map_err(unreadable)? {
-        let entry = entry.map_err(unreadable)?;
-        let path = entry.path();
-        if but.iter().any(|name| entry.file_name() == *name) {
-            continue;
-        }
-        // A file that is already gone need not be removed.
-        let Ok(metadata) = path.symlink_metadata() else { continue };
-        if metadata.is_dir() {
-            remove_since(&path, since, &[])?;
-        } else if metadata.modified().is_ok_and(|modified| modified >= since) {
-            match remove(&path) {
-                // Windows cannot delete a running program, such as this one. A program that runs must be complete.
-                Err(_) if path.extension().is_some_and(|extension| extension == "exe") => {}
-                removed => removed?,
-            }
-        }
-    }
-    Ok(())
-}
-
 fn remove(path: &Path) -> Result<(), Error> {
     match fs::remove_file(path) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(Error::file("remove", path, &error)),
@@ -170,27 +157,33 @@ mod tests {
     }
 
     #[test]
-    fn only_what_was_written_since_the_first_cut_is_removed() {
-        let target = tempfile::tempdir().unwrap();
-        let (before, after) = (target.path().join("debug/deps/old"), target.path().join("debug/deps/new"));
-        let others = target.path().join("lab/target/debug/other");
+    fn only_reused_artifacts_from_after_the_first_interruption_are_removed() {
+        let folder = tempfile::tempdir().unwrap();
+        let target = folder.path().join("scratch");
+        let old = target.join("debug/deps/libold.rlib");
+        let new = target.join("debug/deps/libnew.rlib");
+        let outside = folder.path().join("liboutside.rlib");
+        let others = [target.join("debug/deps/libother.rlib"), target.join("thesis/new.csv")];
         let minute = Duration::from_secs(60);
-        write(&before, 2 * minute);
-        let mut first = Mark::set(target.path()).unwrap();
+        write(&old, 2 * minute);
+        let mut first = Mark::set(&target).unwrap();
         first.since -= minute;
         assert!(!first.was_found);
         first.note_group(u32::MAX).unwrap();
         drop(first);
-        write(&after, minute / 2);
-        write(&others, Duration::ZERO);
-        let second = Mark::set(target.path()).unwrap();
+        for file in [&new, &outside].into_iter().chain(&others) {
+            write(file, minute / 2);
+        }
+
+        let second = Mark::set(&target).unwrap();
         assert!(second.was_found);
-        second.clean().unwrap();
-        assert_eq!([&before, &after, &others].map(|file| file.exists()), [true, false, true]);
-        assert!(target.path().join(LOCK).exists());
+        assert!(!second.remove_suspects(&[]).unwrap());
+        assert!(second.remove_suspects(&[old.clone(), new.clone(), outside.clone()]).unwrap());
+        assert!(!new.exists());
+        assert!([&old, &outside].into_iter().chain(&others).all(|file| file.exists()));
         second.clear().unwrap();
         drop(second);
-        assert!(!Mark::set(target.path()).unwrap().was_found);
+        assert!(!Mark::set(&target).unwrap().was_found);
     }
 
     #[test]

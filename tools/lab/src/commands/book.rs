@@ -4,6 +4,7 @@ use std::env;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::build::launch;
 use crate::error::Error;
 use crate::kit::{FIRST_PAGE, Kit};
 use crate::os::browser;
@@ -25,7 +26,7 @@ pub(crate) fn run(kit: &Kit, open: bool, in_chinese: bool) -> Result<(), Error> 
     let mdbook = find_or_install(kit)?;
     // The Chinese book goes into a subfolder of the English one, where the links expect it. mdBook clears its output
     // folder, so the English book is built first.
-    let place = kit.target().join("book");
+    let place = place(kit);
     let chinese = place.join("zh");
     build(kit, &mdbook, BOOKS[0], &place)?;
     build(kit, &mdbook, BOOKS[1], &chinese)?;
@@ -33,6 +34,12 @@ pub(crate) fn run(kit: &Kit, open: bool, in_chinese: bool) -> Result<(), Error> 
     let what = if open && browser::open(&page) { "opening" } else { "the book is in" };
     put(format_args!("{what} {}\n", page.display()));
     Ok(())
+}
+
+/// The folder for the book. mdBook empties it, and in a shared target folder, `book` could be anyone's.
+fn place(kit: &Kit) -> PathBuf {
+    let is_own = launch::kit_around(kit.target()).is_some();
+    kit.target().join(if is_own { "book" } else { "lab/book" })
 }
 
 /// The user's own mdBook if it is compatible, or else a copy in the target folder.
@@ -103,7 +110,19 @@ fn build(kit: &Kit, mdbook: &Path, book: &str, place: &Path) -> Result<(), Error
 
 #[cfg(test)]
 mod tests {
-    use super::is_compatible;
+    use super::*;
+    use crate::os::disk;
+
+    #[test]
+    fn only_the_kits_own_target_folder_has_the_book_at_its_top() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path();
+        for file in ["tests/catalog.toml", "target/CACHEDIR.TAG", "scratch/book/chapter-1.tex"] {
+            disk::write(&root.join(file), "").unwrap();
+        }
+        assert_eq!(place(&Kit::at(root.into(), root.join("target"))), root.join("target/book"));
+        assert_eq!(place(&Kit::at(root.into(), root.join("scratch"))), root.join("scratch/lab/book"));
+    }
 
     #[test]
     fn only_the_patch_version_of_mdbook_may_differ() {
