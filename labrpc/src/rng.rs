@@ -4,7 +4,7 @@
 //! each OS thread has its own stream, seeded by the operating system.
 
 use std::cell::RefCell;
-use std::hash::{BuildHasher, RandomState};
+use std::hash::BuildHasher;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -45,9 +45,14 @@ pub fn chance(p: f64) -> bool {
     with_stream(|stream| stream.chance(p))
 }
 
+#[expect(clippy::disallowed_types, reason = "this never runs in a simulation")]
+fn random_seed() -> u64 {
+    std::hash::RandomState::new().hash_one(())
+}
+
 fn with_stream<R>(f: impl FnOnce(&mut Stream) -> R) -> R {
     thread_local! {
-        static REAL: RefCell<Stream> = RefCell::new(Stream::new(RandomState::new().hash_one(()), Purpose::Node, 0));
+        static REAL: RefCell<Stream> = RefCell::new(Stream::new(random_seed(), Purpose::Node, 0));
     }
     match here() {
         Some(sim) => sim.nodes.draw(f),

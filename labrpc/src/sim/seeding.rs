@@ -2,7 +2,7 @@
 //!
 //! That depends on which system functions std calls. On macOS and Windows, those have changed between Rust releases.
 
-use std::hash::{BuildHasher, RandomState};
+use std::hash::BuildHasher;
 use std::sync::LazyLock;
 use std::time::{Duration, Instant, SystemTime};
 
@@ -32,6 +32,7 @@ pub fn is_std_seeded() -> bool {
     *IS_SEEDED
 }
 
+#[expect(clippy::disallowed_types, reason = "it tests those keys, in a simulation of its own")]
 fn passes_self_test() -> bool {
     const PAUSE: Duration = Duration::from_secs(20);
     let probe = |_| {
@@ -39,7 +40,7 @@ fn passes_self_test() -> bool {
         crate::thread::sleep(PAUSE);
         let elapsed = [instant.elapsed(), date.elapsed().unwrap_or_default()];
         let is_virtual = elapsed.iter().all(|time| time.abs_diff(PAUSE) < Duration::from_millis(1));
-        is_virtual.then(|| RandomState::new().hash_one(0))
+        is_virtual.then(|| std::hash::RandomState::new().hash_one(0))
     };
     let hash = |seed| run_on_new_thread(&Config::new(seed), Limits::NONE, Box::new(probe)).0.outcome.ok()?;
     matches!([1, 1, 2].map(hash), [Some(first), Some(again), Some(other)] if first == again && first != other)

@@ -185,6 +185,7 @@ impl ser::SerializeMap for Compound<'_, '_> {
 }
 
 #[cfg(test)]
+#[expect(clippy::disallowed_types, reason = "students may use it")]
 mod tests {
     use std::collections::{BTreeSet, HashSet, VecDeque};
 

@@ -1,5 +1,6 @@
 //! Programs that would normally depend on more than their seed. labrpc either makes them deterministic or
 //! detects that they are not.
+#![cfg_attr(target_os = "linux", expect(clippy::disallowed_types, reason = "it tests those keys"))]
 
 use std::collections::BTreeSet;
 

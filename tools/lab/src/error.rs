@@ -70,7 +70,7 @@ impl Error {
 
     /// The failure in this report killed the process, and the trace with it.
     pub(crate) fn no_trace(report: &str) -> Error {
-        Error::Usage(format!("this run ended before its trace could be read:\n{report}"))
+        Error::Usage(format!("the kit could not record this run:\n{report}"))
     }
 
     /// An operation on a file or folder failed; `what` is the verb, such as "read".

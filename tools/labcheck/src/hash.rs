@@ -2,11 +2,15 @@
 //!
 //! It does not defend against crafted keys, because histories are trusted input.
 
-use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, Hasher};
 
 /// A map for lookups only. Its order is arbitrary, so never iterate over it.
-pub(crate) type FastMap<K, V> = HashMap<K, V, BuildHasherDefault<FastHasher>>;
+#[expect(clippy::disallowed_types, reason = "its hasher is fixed")]
+pub(crate) type FastMap<K, V> = std::collections::HashMap<K, V, BuildHasherDefault<FastHasher>>;
+
+/// The corresponding set.
+#[expect(clippy::disallowed_types, reason = "its hasher is fixed")]
+pub(crate) type FastSet<T> = std::collections::HashSet<T, BuildHasherDefault<FastHasher>>;
 
 /// A multiply-and-fold hasher that processes one word at a time.
 #[derive(Default)]

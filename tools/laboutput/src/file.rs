@@ -1,7 +1,7 @@
 //! Writes single files, and backs up whatever is in their way.
 
 use std::fs;
-use std::hash::{BuildHasher, RandomState};
+use std::hash::BuildHasher;
 use std::io::{self, ErrorKind, Write};
 use std::path::{Component, Path, PathBuf};
 
@@ -99,7 +99,8 @@ pub fn write_atomically(
 ) -> io::Result<()> {
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     // Processes on other machines may write to the same folder and have the same process ID.
-    let random = RandomState::new().hash_one(std::process::id());
+    #[expect(clippy::disallowed_types, reason = "this never runs in a simulation")]
+    let random = std::hash::RandomState::new().hash_one(std::process::id());
     let draft = file.with_file_name(format!(".{name}.lab-{random:016x}"));
     let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
     let written = folder.map_or(Ok(()), fs::create_dir_all).and_then(|()| {

@@ -3,7 +3,7 @@
 mod debugger;
 mod screens;
 
-use std::hash::{BuildHasher, RandomState};
+use std::hash::BuildHasher;
 use std::process::ExitCode;
 
 use clap::Parser;
@@ -34,7 +34,8 @@ fn run(arguments: &QuizArguments) -> Result<u8, Error> {
     let (catalog, kit) = (students::catalog()?, Kit::find()?);
     let stages = labquiz::stages(catalog, arguments.stage.as_deref())?;
     // Four digits are easy to note down.
-    let seed = arguments.seed.unwrap_or_else(|| RandomState::new().hash_one(()) % 10_000);
+    #[expect(clippy::disallowed_types, reason = "this never runs in a simulation")]
+    let seed = arguments.seed.unwrap_or_else(|| std::hash::RandomState::new().hash_one(()) % 10_000);
     put(screens::introduction(seed, width()));
 
     let progress = Progress::new("copying your code");

@@ -1,6 +1,5 @@
 //! The transactions of a history.
 
-use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, DefaultHasher};
 
 /// One step of a transaction.
@@ -92,4 +91,5 @@ pub(crate) fn operations(history: &[Transaction]) -> impl Iterator<Item = (OpId,
 }
 
 /// A map for lookups only. It has a fixed seed, so that a check inside a simulation draws no random numbers.
-pub(crate) type Lookup<K, V> = HashMap<K, V, BuildHasherDefault<DefaultHasher>>;
+#[expect(clippy::disallowed_types, reason = "its hasher is fixed")]
+pub(crate) type Lookup<K, V> = std::collections::HashMap<K, V, BuildHasherDefault<DefaultHasher>>;

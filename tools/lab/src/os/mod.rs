@@ -11,14 +11,15 @@ pub(crate) mod toolchain;
 pub(crate) mod transaction;
 pub(crate) mod zip;
 
-use std::hash::{BuildHasher, RandomState};
+use std::hash::BuildHasher;
 
 pub use self::browser::open_url;
 pub use self::exec::exec;
 
 /// Returns a random token that no other program can guess or print by accident.
 pub fn nonce() -> String {
-    let random = || RandomState::new().hash_one(std::process::id());
+    #[expect(clippy::disallowed_types, reason = "this never runs in a simulation")]
+    let random = || std::hash::RandomState::new().hash_one(std::process::id());
     format!("lab-{:016x}{:016x}", random(), random())
 }
 

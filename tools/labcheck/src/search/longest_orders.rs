@@ -3,10 +3,9 @@
 //! This is the unoptimised Wing and Gong search with Lowe's cache. For each operation, it keeps the longest order
 //! found that contains that operation. No verdict depends on the result.
 
-use std::collections::HashSet;
-
 use super::model::{Model, Operation};
 use super::timeline::Timeline;
+use crate::hash::FastSet;
 
 /// The maximum number of search steps, and the maximum size of the cache in 64-bit words.
 const STEPS_MAX: usize = 200_000;
@@ -35,7 +34,7 @@ pub(crate) fn longest_orders<M: Model>(
     };
     let words = history.len().div_ceil(64);
     let mut placed = vec![0_u64; words];
-    let mut tried = HashSet::new();
+    let mut tried = FastSet::default();
     // The operations linearized so far, each with the preceding state and its invocation's timeline entry.
     let mut stack: Vec<(u32, M::State, u32)> = Vec::new();
     let mut found = Found::new(history.len());

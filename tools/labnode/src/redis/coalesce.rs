@@ -2,6 +2,7 @@
 //!
 //! Each such command is a compare-and-swap loop. Under contention only one would succeed at a time, and some would
 //! starve. So while one is in progress the others queue up, and a single swap then applies all of them.
+#![expect(clippy::disallowed_types, reason = "this never runs in a simulation")]
 
 use std::collections::HashMap;
 use std::mem;

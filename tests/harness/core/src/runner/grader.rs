@@ -112,8 +112,8 @@ impl Grader<'_> {
         };
         let mut metrics: BTreeMap<String, Vec<(f64, u64)>> = BTreeMap::new();
         for seed in seeds.first..=seeds.last {
-            let is_recorded = self.traces == Traces::All;
-            let seed_run = if is_recorded { record_seed(self.run, seed) } else { run_seed(self.run, seed) };
+            let seed_run = self.first_run(seed);
+            let is_recorded = seed_run.trace.is_some();
             seed_run.warnings.iter().for_each(|violation| warn(violation, seed));
             let Judged { outcome, report, trace } = match &seed_run.outcome {
                 Ok(measured) => {
@@ -163,6 +163,19 @@ impl Grader<'_> {
         self.failed(&recorded, &median.located_in(&recorded), self.replay_suffix)
     }
 
+    /// The run that decides a seed. It is recorded if all traces are wanted, unless recording makes it pass in another way.
+    fn first_run(self, seed: u64) -> SeedRun {
+        if self.traces != Traces::All {
+            return run_seed(self.run, seed);
+        }
+        let recorded = record_seed(self.run, seed);
+        if recorded.outcome.is_err() {
+            return recorded;
+        }
+        let plain = run_seed(self.run, seed);
+        if plain.trace_hash == recorded.trace_hash { recorded } else { plain }
+    }
+
     /// Reruns a failed seed, and reports the violation without the events that led to it.
     fn verdict(self, first: &SeedRun, violation: &Violation) -> Judged {
         if is_std_seeded() && run_seed(self.run, first.seed).trace_hash != first.trace_hash {
@@ -171,14 +184,13 @@ impl Grader<'_> {
         self.describe(first, violation, None, None, self.replay_suffix)
     }
 
-    /// Reruns a failed seed with recording on, and builds the report. If the second run diverges, the report says
-    /// only that, because nothing else about the run is reliable. For a storm, the report shows only the faults
+    /// Reruns a failed seed with recording on, and builds the report. For a storm, the report shows only the faults
     /// needed to reproduce the failure.
     fn explain(self, first: &SeedRun, violation: &Violation) -> Judged {
         let again = record_seed(self.run, first.seed);
         if again.trace_hash != first.trace_hash {
             return match is_std_seeded() {
-                true => self.not_repeatable(first.seed),
+                true => self.unrecordable(first, violation),
                 false => self.unreplayable(first, violation, again),
             };
         }
@@ -196,6 +208,23 @@ impl Grader<'_> {
             Err(violation) => with_fewer.failed(&shrunk, violation, &suffix),
             Ok(_) => self.failed(&again, violation, self.replay_suffix),
         }
+    }
+
+    /// Reports a failure whose recorded rerun has diverged. If an unrecorded one diverges too, the report says only that,
+    /// because nothing else about the run is reliable.
+    fn unrecordable(self, first: &SeedRun, violation: &Violation) -> Judged {
+        const NOTE: &str = "this failure repeats, but the kit could not record it, because recording changed the run. \
+            So this report has no code or events. Recording evaluates the arguments of log lines: if one draws a \
+            random number or builds a `HashMap`, compute it before that line.";
+        if run_seed(self.run, first.seed).trace_hash != first.trace_hash {
+            return self.not_repeatable(first.seed);
+        }
+        let mut report =
+            self.describe(first, violation, None, None, self.replay_suffix).report.unwrap_or_default();
+        // The debugger would show another run.
+        report.sections.retain(|section| section.kind != SectionKind::Debug);
+        report.add(SectionKind::Note, NOTE);
+        Judged::failed(violation, report)
     }
 
     /// Reports a failure that did not replay identically; `again` is the rerun. The events come from a recorded run
@@ -374,6 +403,7 @@ pub(super) fn keep_option(keep: Option<&[usize]>) -> String {
 mod tests {
     use std::sync::Arc;
     use std::sync::atomic::{AtomicUsize, Ordering};
+    use std::time::Duration;
 
     use labgrading::{Catalog, Scope};
 
@@ -405,6 +435,41 @@ mod tests {
         match grader.unreplayable(&first, first.outcome.as_ref().unwrap_err(), record_seed(run, 1)).outcome {
             Outcome::Failed(failure) => failure.report,
             Outcome::Passed => panic!("a passing rerun must not hide the failure"),
+        }
+    }
+
+    /// The report for a seed that sleeps for longer if it is recorded, and fails if `fails(is_recorded)`.
+    fn report_if_recording_changes_the_run(traces: Traces, fails: fn(bool) -> bool) -> String {
+        let scenario = Scenario {
+            servers: Servers::Always(0),
+            style: Style::Script,
+            scope: Scope::Disk,
+            decoder: &Decoder::NONE,
+            missing: None,
+            body: Arc::new(move |context| {
+                let is_recorded = context.world().is_recording();
+                labrpc::thread::sleep(Duration::from_millis(if is_recorded { 2 } else { 1 }));
+                if fails(is_recorded) {
+                    context.fail(rule::ONE_VOTE, "one vote", "two votes");
+                }
+            }),
+        };
+        let catalog = Catalog::load().unwrap();
+        let run = RunSpec::new(&catalog.tests[0], &scenario);
+        let grader = Grader { run, replay_suffix: "", traces, before_watching: None };
+        match grader.grade(SeedRange { first: 1, last: 1 }, &mut |_, _| {}, &mut |_, _| {}).outcome {
+            Outcome::Failed(failure) => failure.report,
+            Outcome::Passed => String::new(),
+        }
+    }
+
+    #[test]
+    fn a_failure_that_recording_changes_keeps_its_violation() {
+        for traces in [Traces::Failures, Traces::All] {
+            let report = report_if_recording_changes_the_run(traces, |is_recorded| !is_recorded);
+            assert!(report.contains("two votes") && !report.contains("diverged"), "{report}");
+            assert_eq!(report.contains("could not record"), is_std_seeded(), "{report}");
+            assert_eq!(report_if_recording_changes_the_run(traces, |_| false), "");
         }
     }
 

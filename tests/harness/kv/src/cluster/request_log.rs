@@ -4,7 +4,7 @@
 //! the report uses the messages between the client and the servers to explain why.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::hash::{BuildHasherDefault, DefaultHasher};
 use std::ops::Range;
 use std::rc::Rc;
@@ -34,7 +34,8 @@ struct State {
     /// The number of messages that each server has received from other servers.
     heard: Vec<u64>,
     /// The first client node to use each (client ID, sequence number) pair. The order does not matter.
-    named: HashMap<(u64, u64), NodeId, BuildHasherDefault<DefaultHasher>>,
+    #[expect(clippy::disallowed_types, reason = "its hasher is fixed")]
+    named: std::collections::HashMap<(u64, u64), NodeId, BuildHasherDefault<DefaultHasher>>,
     duplicate_id: Option<DuplicateId>,
     /// The leader of each term, recorded when it sends its first message. A leader is omitted if the leader of a
     /// higher term was observed first.

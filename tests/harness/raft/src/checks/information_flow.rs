@@ -4,7 +4,7 @@
 //! index, vote or command that arrived any other way must have come through memory that is shared between servers or
 //! survives a crash.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasherDefault, DefaultHasher, Hash, Hasher};
 
 use harness_core::{Incarnation, Nodes, Scope, Violation, majority, names, rule};
@@ -25,13 +25,16 @@ pub(crate) struct InformationFlow {
     /// tell which one a server uses, so it accepts a majority of any.
     configurations: BTreeSet<Configuration>,
     /// The moments at which each command was submitted to a server. The order of the commands does not matter.
-    offered: HashMap<ByPrefix, Few<Stamp>, BuildHasherDefault<DefaultHasher>>,
+    offered: Offers,
     /// The moments at which services took each snapshot.
     made: BTreeMap<(Index, Bytes), Vec<Stamp>>,
     /// For each server and term, the last known moment after which the server was still in that term.
     was_in: BTreeMap<(ServerId, Term), Stamp>,
     judged: Recent<(Term, Incarnation)>,
 }
+
+#[expect(clippy::disallowed_types, reason = "its hasher is fixed")]
+type Offers = std::collections::HashMap<ByPrefix, Few<Stamp>, BuildHasherDefault<DefaultHasher>>;
 
 /// A command as a key. Only its first bytes are hashed, because it may have 100 kB.
 #[derive(PartialEq, Eq)]
@@ -50,7 +53,7 @@ impl InformationFlow {
             scope,
             clocks: VectorClocks::new(nodes.offset..nodes.offset + nodes.servers),
             configurations: initial.into_iter().collect(),
-            offered: HashMap::default(),
+            offered: Offers::default(),
             made: BTreeMap::new(),
             was_in: BTreeMap::new(),
             judged: Recent::default(),

@@ -1,4 +1,5 @@
 //! A brute-force checker that tries every order, used as an oracle for the engines.
+#![expect(clippy::disallowed_types, reason = "this never runs in a simulation")]
 
 use std::collections::HashSet;
 use std::hash::Hash;
