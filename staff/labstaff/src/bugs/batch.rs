@@ -13,6 +13,7 @@ use labworktree::{Overlay, WorkTree};
 use super::bundle::{self, Bundle, Member};
 use super::collection::Collection;
 use super::grader::{Grader, Options};
+use super::habits::Exceptions;
 use super::outcome::Outcome;
 use super::selection::{Selection, Subject};
 use super::{benchmark, steps, table};
@@ -63,10 +64,21 @@ pub(crate) fn run(
     options: &Options,
     resume: bool,
 ) -> Result<bool, Error> {
-    let subjects = applicable(selection, options)?;
+    let mut subjects = applicable(selection, options)?;
+    let mut exceptions = Exceptions::default();
+    if let Some(habit) = options.habit {
+        exceptions = habit.exceptions(kit)?;
+        subjects.retain(|subject| match subject {
+            Subject::Bug(bug) => {
+                let is_affected = catalog.stage(&bug.stage).is_some_and(|stage| habit.affects(stage.lab()));
+                is_affected && !exceptions.inapplicable.contains_key(&bug.id)
+            }
+            _ => true,
+        });
+    }
     let tree = WorkTree::of(kit, &[])?;
     let batch = Batch {
-        grader: Grader { catalog, kit, selection, options, recorded: table::recorded_tests(kit) },
+        grader: Grader { catalog, kit, selection, options, recorded: table::recorded_tests(kit), exceptions },
         journal: Journal::open(kit, tree.files(), resume),
         progress: Progress::exclusive("applying the patches"),
         done: AtomicUsize::new(0),

@@ -47,11 +47,14 @@ impl Measurement {
         });
         let flaw = match grade.trace().map(|trace| trace.open()) {
             _ if grade.class() != Some(caught.class) => Some("its class has changed".into()),
+            _ if sections.rule.as_deref() == Some("REPEATABLE") => {
+                Some("it calls the run unrepeatable".into())
+            }
             Some(Ok(trace)) => {
                 flaw(&trace).or_else(|| wrong_phrase(&report, bug.shows.as_deref(), bug.omits.as_deref()))
             }
             // Running out of memory ends the process before anything is recorded.
-            None if bug.violates.iter().any(|rule| rule == "MEMORY_IS_BOUNDED") => None,
+            None if sections.rule.as_deref() == Some("MEMORY_IS_BOUNDED") => None,
             // The verdict survives a fault in the code that explains it, but the trace does not.
             _ => Some("it has no readable trace".into()),
         };

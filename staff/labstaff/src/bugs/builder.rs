@@ -12,6 +12,7 @@ use labtrace::report::{Layout, Report, source_lines};
 use labworktree::{Overlay, WorkTree};
 
 use super::bundle::Bundle;
+use super::habits::Habit;
 use crate::profile::Profile;
 
 /// An implementation, and where and how to build it.
@@ -24,6 +25,7 @@ pub(super) struct Builder<'a> {
     pub(super) overlay: &'a Overlay,
     /// A bundle to build instead of `overlay`, and this implementation's name in it.
     pub(super) bundle: Option<(&'a Bundle, &'a str)>,
+    pub(super) habit: Option<Habit>,
     /// The option appended to replay commands in reports to select this implementation.
     pub(super) replay_suffix: String,
 }
@@ -39,18 +41,25 @@ impl Builder<'_> {
     }
 
     fn compile(&self, overlay: &Overlay, tests: &[&Test]) -> Result<Binaries, Error> {
-        self.tree.lay_over(overlay)?;
+        match self.habit {
+            Some(habit) => self.tree.lay_over(&habit.added_to(overlay, self.tree))?,
+            None => self.tree.lay_over(overlay)?,
+        }
         let (kit, mut log) = (self.profile.configure(self.tree.kit()), String::new());
         build::stages_unchecked(self.catalog, &kit, tests, SOLUTION, Some(&mut log))
             // If standard error is closed, the exit code still reports the result.
             .inspect_err(|_| _ = std::io::stderr().write_all(log.as_bytes()))
     }
 
-    /// The text of a file of the kit with `overlay` applied; empty if there is no such file.
+    /// The text of a file of the kit with `overlay` and the habit applied; empty if there is no such file.
     pub(super) fn source(&self, overlay: &Overlay, file: &str) -> String {
         let overlaid = overlay.files.iter().find(|(path, _)| path == Path::new(file));
         let content = overlaid.map(|(_, content)| content).or(self.tree.files().get(Path::new(file)));
-        content.map(|content| String::from_utf8_lossy(content).into()).unwrap_or_default()
+        let code = content.map(|content| String::from_utf8_lossy(content)).unwrap_or_default();
+        match self.habit {
+            Some(habit) => habit.substituted(Path::new(file), &code),
+            None => code.into(),
+        }
     }
 
     /// Adds the code to a report's excerpts, and renders it. A bundle compiles copies, whose hashes the trace lacks.

@@ -18,6 +18,7 @@ use super::builder::Builder;
 use super::bundle::Bundle;
 use super::collection::{Bug, replay_suffix};
 use super::detection::{self, Detection};
+use super::habits::{EXCEPTIONS, Exceptions, Habit};
 use super::outcome::{Measurement, Outcome, TableEntry};
 use super::selection::{Selection, Subject};
 use super::variants::VARIANT_SEEDS;
@@ -42,6 +43,8 @@ pub(crate) struct Options {
     pub(crate) reports_only: bool,
     /// Whether to rewrite the golden reports instead of comparing them.
     pub(crate) rewrite: bool,
+    /// The substitution that is made after each patch.
+    pub(crate) habit: Option<Habit>,
 }
 
 pub(super) struct Grader<'a> {
@@ -51,6 +54,8 @@ pub(super) struct Grader<'a> {
     pub(super) options: &'a Options,
     /// The test recorded in the table for each bug.
     pub(super) recorded: BTreeMap<String, String>,
+    /// Empty without a habit.
+    pub(super) exceptions: Exceptions,
 }
 
 impl Grader<'_> {
@@ -79,17 +84,18 @@ impl Grader<'_> {
     }
 
     fn is_quick(&self, bug: &Bug) -> bool {
-        let Options { stages, ranges, traces, quick, table, .. } = self.options;
+        let Options { stages, ranges, traces, quick, table, habit, .. } = self.options;
         let needs_all_tests = stages.is_some() || ranges.is_some() || traces.is_some();
-        !needs_all_tests && (*quick || *table || !self.selection.has_name(&bug.id))
+        !needs_all_tests && (habit.is_some() || *quick || *table || !self.selection.has_name(&bug.id))
     }
 
     /// All inputs that affect a subject's outcome, other than the kit's code.
     pub(super) fn inputs(&self, subject: &Subject, overlay: &Overlay) -> String {
         let is_named = self.selection.has_name(&subject.id());
         format!(
-            "{subject:?} {is_named} {:?} {:?} {}",
+            "{subject:?} {is_named} {:?} {:?} {:?} {}",
             self.options,
+            self.exceptions.harmless.get(&subject.id()),
             self.recorded.get(&subject.id()),
             overlay.hash()
         )
@@ -106,9 +112,21 @@ impl Grader<'_> {
         let profile = self.profile(subject, bundle);
         let id = subject.id();
         let bundle = bundle.map(|bundle| (bundle, id.as_str()));
-        let builder =
-            |replay_suffix| Builder { catalog, kit: self.kit, tree, profile, overlay, bundle, replay_suffix };
+        let habit = self.options.habit;
+        let builder = |replay_suffix| Builder {
+            catalog,
+            kit: self.kit,
+            tree,
+            profile,
+            overlay,
+            bundle,
+            habit,
+            replay_suffix,
+        };
         match subject {
+            Subject::Bug(bug) if habit.is_some() => {
+                self.grade_with_habit(bug, &builder(replay_suffix(&bug.id)))
+            }
             Subject::Bug(bug) => {
                 let grade = if self.options.reports_only { Self::report } else { Self::grade_bug };
                 let builder = builder(replay_suffix(&bug.id));
@@ -198,6 +216,35 @@ impl Grader<'_> {
             }
         }
         Ok(outcome)
+    }
+
+    /// A habit changes the runs, so any failure in the bug's stage counts, and its report is not compared.
+    fn grade_with_habit(&self, bug: &Bug, builder: &Builder<'_>) -> Result<Outcome, Error> {
+        // The same test as without the habit comes first, so that the figures of the reports can be compared.
+        let first_test =
+            bug.report.as_ref().filter(|_| bug.has_pinned_report()).or(self.recorded.get(&bug.id));
+        let bug = &Bug { violates: Vec::new(), golden: None, shows: None, omits: None, ..bug.clone() };
+        let stages = std::slice::from_ref(&bug.stage);
+        let tests = self.catalog.select(stages)?;
+        let seeds = SeedRange { first: 1, last: self.options.seeds.unwrap_or(bug.seeds) };
+        let binaries = builder.build(&tests)?;
+        let detection =
+            detection::quickly(bug, &binaries, &tests, first_test.map(String::as_str), seeds, false)?;
+        let is_listed = self.exceptions.harmless.contains_key(&bug.id);
+        let Some(Detection { first, .. }) = detection else {
+            if is_listed {
+                return Ok(Outcome::new(true, "harmless with this habit".into()));
+            }
+            return Ok(detection::outcome(bug, None, stages, seeds.last));
+        };
+        let outcome = Outcome::new(true, first.summary());
+        if is_listed {
+            return Ok(outcome.with_fault("NOT HARMLESS", &format!("  remove it from {EXCEPTIONS}\n")));
+        }
+        Ok(match Measurement::of(bug, builder, &binaries, &first)? {
+            Ok(measurement) => Outcome { measurement: Some(measurement), ..outcome },
+            Err(flaw) => outcome.with_fault("FLAWED REPORT", &flaw),
+        })
     }
 
     /// Checks the report and the warnings of a bug that was caught, and adds the result to its `outcome`.

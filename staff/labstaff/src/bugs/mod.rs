@@ -2,6 +2,7 @@
 //!
 //! - A bug (`collection.rs`) must fail. `detection.rs` and `ranges.rs` grade it, and `table.rs` records the result.
 //!   `benchmark.rs` measures its report, `flaws.rs` checks it, and `golden.rs` keeps some reports whole.
+//!   It must also fail after a harmless substitution (`habits.rs`).
 //! - A variant (`variants.rs`) is an alternative correct design, and must pass.
 //! - A step (`steps.rs`) is an unfinished reference, and must pass exactly the checkpoints up to its task.
 //!
@@ -20,6 +21,7 @@ mod edit;
 mod flaws;
 mod golden;
 mod grader;
+mod habits;
 mod outcome;
 mod patch;
 mod ranges;
@@ -34,6 +36,7 @@ pub(crate) use self::batch::run;
 pub(crate) use self::design::model_solution;
 pub(crate) use self::edit::{check, export, import};
 pub(crate) use self::grader::Options;
+pub(crate) use self::habits::Habit;
 pub(crate) use self::selection::Selection;
 pub(crate) use self::single::{
     Implementation, build, build_cluster, build_runner, build_variant, changed_reference,

@@ -15,6 +15,7 @@ use labworktree::{Overlay, WorkTree};
 
 use super::builder::Builder;
 use super::collection::{Collection, replay_suffix};
+use super::habits::Habit;
 use super::patch::Patch;
 use super::steps::{self, STEPS};
 use super::variants::{Source, Variant};
@@ -65,7 +66,10 @@ pub(crate) fn build(
         return Err(Error::Usage(format!("{} uses no file of {name}; use --solution", test.id)));
     }
     let tree = WorkTree::of(kit, &[])?;
-    tree.lay_over(&overlay)?;
+    match Habit::chosen()? {
+        Some(habit) => tree.lay_over(&habit.added_to(&overlay, &tree))?,
+        None => tree.lay_over(&overlay)?,
+    }
     Ok(build::stages_unchecked(catalog, tree.kit(), &[test], SOLUTION, None)?.replayed_with(&replay_suffix))
 }
 
@@ -139,6 +143,7 @@ pub(crate) fn build_variant<'a>(
     }
     let tree = WorkTree::of(kit, &[])?;
     let builder = Builder {
+        habit: Habit::chosen()?,
         catalog,
         kit,
         tree: &tree,

@@ -10,7 +10,7 @@ use lab::kit::Kit;
 use lab::os::output::check_folder;
 use labgrading::Catalog;
 
-use crate::bugs::{self, Options, Selection};
+use crate::bugs::{self, Habit, Options, Selection};
 use crate::mutants;
 use crate::submissions::Shard;
 
@@ -173,6 +173,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
                 rewrite: *rewrite,
                 table: *table && traces.is_none(),
                 reports_only: *reports,
+                habit: Habit::chosen()?,
             };
             bugs::run(catalog, kit, &selection, &options, *resume)
         }
