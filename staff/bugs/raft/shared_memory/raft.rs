@@ -42,7 +42,7 @@ struct Meeting {
 }
 
 /// Checks whether a peer is reachable.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct Hello;
 
 #[labrpc::traced]
