@@ -50,7 +50,7 @@ fn the_book_installs_mdbook_once_and_explains_a_failure() {
     let (first, second) = (book("up"), book("down"));
     assert_eq!((code(&first), code(&second)), (0, 0), "{first:?} {second:?}");
     assert!(first.stderr.starts_with(b"Installing mdBook") && second.stderr.is_empty());
-    assert!(folder.path().join("book/zh/index.html").is_file());
+    assert!(folder.path().join("lab/book/zh/index.html").is_file());
 }
 
 #[test]
