@@ -1,11 +1,11 @@
 //! The syntax of `select!`, which is crossbeam's.
 
-use proc_macro2::TokenStream;
+use proc_macro2::{TokenStream, TokenTree};
 use quote::{ToTokens, quote};
 use syn::ext::IdentExt;
 use syn::parse::{Parse, ParseStream};
 use syn::punctuated::Punctuated;
-use syn::token::{Brace, Paren};
+use syn::token::Paren;
 use syn::{Error, Expr, Ident, Macro, Pat, Token, parenthesized};
 
 pub(crate) struct Select {
@@ -14,6 +14,7 @@ pub(crate) struct Select {
 
 pub(crate) struct Arm {
     pub(crate) head: Head,
+    /// `Expr::Verbatim` if it does not parse. The compiler then reports the error, and an editor can complete the code.
     pub(crate) body: Expr,
 }
 
@@ -36,9 +37,10 @@ pub(super) enum Kind {
 }
 
 impl Select {
-    /// Recognizes a select by its arms, because an import can rename the macro.
+    /// Recognizes a well-formed select by its arms, because an import can rename the macro.
     pub(crate) fn of(call: &Macro) -> Option<Select> {
-        call.parse_body().ok()
+        let select: Select = call.parse_body().ok()?;
+        select.arms.iter().all(|arm| !matches!(arm.body, Expr::Verbatim(_))).then_some(select)
     }
 }
 
@@ -65,19 +67,30 @@ impl Parse for Arm {
             );
         }
         input.parse::<Token![=>]>()?;
-        let is_block = input.peek(Brace);
-        let body = input.parse()?;
-        // As in a `match`, an expression that ends with a block needs no comma.
-        let needs_comma = !is_block
-            && !matches!(
-                body,
-                Expr::If(_) | Expr::Match(_) | Expr::Loop(_) | Expr::While(_) | Expr::ForLoop(_)
-            );
-        if input.peek(Token![,]) || (needs_comma && !input.is_empty()) {
-            input.parse::<Token![,]>()?;
+        if is_well_formed(&input.fork()) {
+            let body = input.parse()?;
+            input.parse::<Option<Token![,]>>()?;
+            return Ok(Arm { head, body });
         }
-        Ok(Arm { head, body })
+        let mut tokens: Vec<TokenTree> = Vec::new();
+        while !input.is_empty() && !begins_arm(&input.fork()) {
+            tokens.push(input.parse()?);
+        }
+        tokens.pop_if(|last| matches!(last, TokenTree::Punct(punct) if punct.as_char() == ','));
+        if tokens.is_empty() {
+            return Err(input.error("expected an expression"));
+        }
+        Ok(Arm { head, body: Expr::Verbatim(tokens.into_iter().collect()) })
     }
+}
+
+/// True if the input begins with an expression that ends its arm.
+fn is_well_formed(input: ParseStream<'_>) -> bool {
+    input.parse::<Expr>().is_ok() && (input.is_empty() || input.peek(Token![,]) || begins_arm(input))
+}
+
+fn begins_arm(input: ParseStream<'_>) -> bool {
+    input.parse::<Head>().is_ok() && input.peek(Token![=>])
 }
 
 impl Parse for Head {
@@ -123,6 +136,27 @@ impl ToTokens for Select {
     fn to_tokens(&self, tokens: &mut TokenStream) {
         for Arm { head, body } in &self.arms {
             tokens.extend(quote!(#head => #body,));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn bodies(text: &str) -> Vec<String> {
+        let select: Select = syn::parse_str(text).unwrap();
+        select.arms.iter().map(|arm| arm.body.to_token_stream().to_string()).collect()
+    }
+
+    #[test]
+    fn a_half_typed_body_passes_through() {
+        for body in ["{ state . }", "{ if state . ro }", "{ state . ro let a = 1 ; }", "msg . unwrap () ."] {
+            for comma in ["", ","] {
+                let text =
+                    format!("recv(rx) -> msg => {body}{comma} recv(other) -> _ => {{ }} default => {body}");
+                assert_eq!(bodies(&text), [body, "{ }", body]);
+            }
         }
     }
 }
