@@ -7,7 +7,7 @@
 mod iter;
 mod payload;
 mod raw;
-mod select;
+pub(crate) mod select;
 mod simulated;
 mod timer;
 

@@ -43,13 +43,14 @@ pub(crate) fn expand(input: TokenStream, is_biased: bool) -> TokenStream {
         let channel = &head.arguments[0];
         let message = head.arguments.get(1);
         let pattern = &head.pattern;
-        let (kind, method) = match head.kind {
-            Kind::Send => (quote!(Sender), quote!(send)),
-            _ => (quote!(Receiver), quote!(recv)),
-        };
         // A channel of the wrong type is reported where it was written.
-        clones.push(quote_spanned! {hidden.located_at(channel.span())=>
-            let #end = match &(#channel) { channel => ::labrpc::channel::#kind::clone(channel) };
+        let place = hidden.located_at(channel.span());
+        let (clone, method) = match head.kind {
+            Kind::Send => (quote_spanned!(place=> ::labrpc::channel::Sender::clone), quote!(send)),
+            _ => (quote_spanned!(place=> ::labrpc::internal::Source::receiver), quote!(recv)),
+        };
+        clones.push(quote_spanned! {place=>
+            let #end = match &(#channel) { channel => #clone(channel) };
         });
         additions.push(quote_spanned!(hidden=> select.#method(&#end);));
         completions.push(quote_spanned! {hidden=>

@@ -4,6 +4,7 @@ mod operations;
 mod real;
 mod selected;
 mod simulated;
+pub(crate) mod source;
 
 use std::fmt::{self, Debug};
 use std::marker::PhantomData;
