@@ -16,7 +16,7 @@ use super::Kernel;
 use super::context::{Resume, Yielded};
 use super::running::Mode;
 use super::threads::{Holder, SimThread, ThreadId};
-use crate::constants::{LEFT_BEHIND_MAX, SPARED_MAX, SWALLOWED_CRASHES_MAX};
+use crate::constants::{BUSY_MAX, LEFT_BEHIND_MAX, SPARED_MAX, SWALLOWED_CRASHES_MAX};
 use crate::failure::Cause;
 use crate::ids::NodeId;
 use crate::location::{CallSite, Place};
@@ -122,7 +122,15 @@ impl Kernel {
     /// Handles an operation by a thread that is being killed. The operation comes either from a destructor or from
     /// code that caught the unwind and continued. In the latter case, the thread is unwound again.
     pub(super) fn step_while_killed(&self) -> Mode {
-        if std::thread::panicking() { Mode::Unwinding } else { self.raise_kill() }
+        if !std::thread::panicking() {
+            self.raise_kill();
+        }
+        // Nothing waits in a destructor, and no other thread runs, so a loop there may never end.
+        if self.count_busy(1) > BUSY_MAX {
+            self.fail(Cause::Polling { place: self.place_of_last_operation() });
+            self.abandon();
+        }
+        Mode::Unwinding
     }
 
     /// Handles an unwinding thread whose destructor needs a lock that another thread holds. Returns when the thread

@@ -111,7 +111,7 @@ impl Kernel {
     }
 
     /// Counts the running thread's operations. Returns how many it has performed without waiting.
-    fn count_busy(&self, operations: u64) -> u64 {
+    pub(super) fn count_busy(&self, operations: u64) -> u64 {
         let mut threads = self.threads.borrow_mut();
         threads.get_mut(self.me()).map_or(0, |thread| {
             thread.busy += operations;

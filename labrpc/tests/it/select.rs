@@ -1,8 +1,9 @@
 //! What only a simulation can do to a select: crashes, drifting clocks and deadlocks. `../oracle` tests the rest.
 
-use labrpc::channel::{self, Select, select};
-use labrpc::thread;
+use labrpc::channel::{self, Select, select, select_biased};
+use labrpc::sync::{Arc, Mutex};
 use labrpc::time::{Duration, Instant};
+use labrpc::{World, thread};
 
 use crate::{failure, ms, run, start_plain};
 
@@ -130,6 +131,70 @@ fn a_slow_receiver_misses_ticks() {
         })
     });
     assert_eq!(times, [[100, 100], [200, 650], [750, 750]]);
+}
+
+/// Runs `work` in a destructor, while its node crashes.
+fn during_a_crash(world: &World, work: fn()) {
+    struct OnDrop(fn());
+
+    impl Drop for OnDrop {
+        fn drop(&mut self) {
+            self.0();
+        }
+    }
+
+    let node = world.add_node("S0");
+    start_plain(world, node, move || {
+        thread::spawn(move || {
+            let _guard = OnDrop(work);
+            thread::sleep(ms(1_000));
+        });
+    });
+    thread::sleep(ms(10));
+    world.crash(node);
+}
+
+#[test]
+fn a_select_loop_in_a_destructor_reaches_its_exit_during_a_crash() {
+    run(1, |world| {
+        during_a_crash(&world, || {
+            let (_sender, done) = channel::unbounded::<()>();
+            let tick = channel::tick(ms(1));
+            loop {
+                select_biased! {
+                    recv(channel::never::<()>()) -> _ => unreachable!(),
+                    recv(tick) -> time => _ = time.unwrap(),
+                    recv(done) -> _ => break,
+                }
+            }
+            while select! { recv(done) -> _ => true, default(ms(5)) => false } {}
+            while select! { recv(done) -> _ => false, default => true } {}
+        });
+    });
+}
+
+#[test]
+fn a_select_loop_without_an_exit_is_reported_during_a_crash() {
+    let message = failure(1, |world| {
+        during_a_crash(&world, || {
+            let tick = channel::tick(ms(1));
+            loop {
+                select! { recv(tick) -> _ => {} }
+            }
+        });
+    });
+    assert!(message.contains("it/select.rs"), "{message}");
+}
+
+#[test]
+fn a_channel_may_be_behind_any_pointer() {
+    run(1, |_| {
+        let (sender, receiver) = channel::unbounded();
+        let sender = Arc::new(sender);
+        let receiver = Arc::new(Mutex::new(Box::new(receiver)));
+        select! { send(sender, 7) -> result => result.unwrap() }
+        assert_eq!(select! { recv(&receiver.lock()) -> message => message }, Ok(7));
+    });
 }
 
 #[test]

@@ -1,9 +1,11 @@
 //! Selects inside a simulation.
 
 use super::operations::{End, Goal, Operations, Progress, Timeout};
+use crate::channel::payload::Payload;
 use crate::channel::raw::{RawReceiver, RawSender};
 use crate::channel::simulated::{Claim, Role, SimChannel};
 use crate::channel::{RecvError, TryRecvError, timer};
+use crate::hash::RunHash;
 use crate::kernel::{Kernel, Mode, Waiting, Woken};
 use crate::location::CallSite;
 use crate::time::Instant;
@@ -51,15 +53,29 @@ impl<'a> Call<'_, 'a> {
         }
     }
 
-    /// A destructor must not block, so every channel is disconnected for it.
+    /// A destructor must not block, so for it every channel is disconnected, and every timer and timeout has expired. The
+    /// choice among them varies, even in a biased select, so that a loop reaches the arm that ends it.
     fn give_up(&self, timeout: Timeout) -> Option<(usize, Progress<'a>)> {
-        if timeout == Timeout::Immediate {
-            return None;
+        let mut outcomes = Vec::new();
+        for (index, end) in self.operations.iter() {
+            let progress = match end {
+                End::Send(_) => Progress::SimulatedSend(None),
+                End::Receive(RawReceiver::Timer(timer)) if timer.remaining().is_none() => continue,
+                End::Receive(RawReceiver::Timer(_)) => Progress::Received(Ok(Payload::new(Instant::now()))),
+                End::Receive(_) => Progress::Received(Err(RecvError)),
+            };
+            outcomes.push(Some((index, progress)));
         }
-        Some(match self.operations.iter().next()? {
-            (index, End::Send(_)) => (index, Progress::SimulatedSend(None)),
-            (index, End::Receive(_)) => (index, Progress::Received(Err(RecvError))),
-        })
+        if timeout != Timeout::Never {
+            outcomes.push(None);
+        } else if outcomes.is_empty() {
+            // Only `never()` is left.
+            return Some((self.operations.iter().next()?.0, Progress::Received(Err(RecvError))));
+        }
+        // The scheduler's stream is left alone, because whether a thread unwinds must not affect the others.
+        let hash = RunHash::new();
+        hash.mix(self.kernel.now());
+        outcomes.swap_remove((hash.get() >> 32) as usize % outcomes.len())
     }
 
     fn choose_ready(&self) -> Option<(usize, End<'a>)> {
