@@ -12,7 +12,7 @@ use crate::config::Stalls;
 use crate::ids::NodeId;
 use crate::kernel::ThreadId;
 use crate::streams::{Purpose, Stream};
-use crate::units::nanos;
+use crate::units::{Nanos, nanos};
 
 /// Where a node's threads stall.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,11 +66,24 @@ impl NodeStalls {
     }
 }
 
+/// A stall for the next thread of a node to perform an operation.
+pub(super) struct NextThread {
+    pub(super) node: NodeId,
+    /// The thread that was running when the stall was scheduled. It does not count.
+    pub(super) after: ThreadId,
+    /// If no thread has run by this time, none stalls.
+    pub(super) until: Nanos,
+    pub(super) nth: u32,
+    pub(super) span: Duration,
+}
+
 /// Per-thread stalls: those that a test has scheduled, and those whose record is incomplete.
 #[derive(Default)]
 pub(super) struct ThreadStalls {
     /// Scheduled stalls: the thread, the operation at which it stalls (1 is the next), and the duration.
     ordered: Vec<(ThreadId, u32, Duration)>,
+    /// Scheduled stalls whose thread is not known yet.
+    unassigned: Vec<NextThread>,
     /// Threads whose last stall was recorded but whose next operation was not, each with the stall's index.
     unfinished: Vec<(ThreadId, usize)>,
     /// Threads that have not sent or saved anything since resuming from a stall, each with the stall's index.
@@ -81,6 +94,21 @@ impl ThreadStalls {
     pub(super) fn order(&mut self, thread: ThreadId, nth: u32, span: Duration) {
         self.ordered.retain(|(listed, ..)| *listed != thread);
         self.ordered.push((thread, nth, span));
+    }
+
+    pub(super) fn order_next(&mut self, stall: NextThread) {
+        self.unassigned.push(stall);
+    }
+
+    /// Gives a thread that is about to perform an operation the stall for its node's next thread, if there is one.
+    pub(super) fn assign(&mut self, thread: ThreadId, node: NodeId, now: Nanos) {
+        self.unassigned.retain(|stall| now <= stall.until);
+        if let Some(place) =
+            self.unassigned.iter().position(|stall| stall.node == node && stall.after != thread)
+        {
+            let NextThread { nth, span, .. } = self.unassigned.remove(place);
+            self.order(thread, nth, span);
+        }
     }
 
     /// Counts one operation by the thread. Returns the stall duration if a stall is scheduled for that operation.
@@ -118,7 +146,7 @@ impl ThreadStalls {
         self.ordered.retain(|(thread, ..)| is_alive(*thread));
         self.unfinished.retain(|(thread, _)| is_alive(*thread));
         self.idle.retain(|(thread, _)| is_alive(*thread));
-        self.ordered.is_empty() && self.unfinished.is_empty()
+        self.ordered.is_empty() && self.unassigned.is_empty() && self.unfinished.is_empty()
     }
 }
 

@@ -447,3 +447,9 @@ pub enum NoResult {
     /// The timeout expired first.
     TimedOut,
 }
+
+/// Like [`World::stall_here`], for the next other thread of this node to perform an operation, such as one to which the
+/// running thread passes a reply. If none does so within a millisecond, nothing stalls.
+pub fn stall_next_thread(world: &World, nth: u32, span: Duration) {
+    world.sim().nodes.stall_next_thread(nth, span);
+}

@@ -289,6 +289,30 @@ fn a_limit_in_running_time_excludes_stalls_and_slow_saves() {
 }
 
 #[test]
+fn only_a_thread_that_runs_at_once_gets_the_stall_for_the_next_one() {
+    for (pause, stalled) in [(0, 1), (5, 0)] {
+        run(1, move |world| {
+            let node = world.add_node("S0");
+            world.start(node, ms(1_000), Handlers::new).unwrap();
+            let (sender, receiver) = channel::unbounded();
+            world.spawn_on(node, "receiver", move || {
+                receiver.recv().unwrap();
+                drop(Mutex::new(()).lock());
+            });
+            thread::sleep(ms(10));
+            let inside = world.clone();
+            world.spawn_on(node, "sender", move || {
+                labrpc::internal::stall_next_thread(&inside, 1, ms(2_000));
+                thread::sleep(ms(pause));
+                sender.send(()).unwrap();
+            });
+            thread::sleep(ms(100));
+            assert_eq!(world.stalled_threads(node), stalled);
+        });
+    }
+}
+
+#[test]
 fn stalls_at_timeouts_hit_only_waits_that_expire() {
     run(1, |world| {
         let node = world.add_node("S0");
