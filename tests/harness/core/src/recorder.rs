@@ -160,8 +160,8 @@ fn enter(trace: &mut Writer, decoder: &Decoder, event: &Event<'_>, text: &mut St
         }
         What::Stalled(stall) => {
             let labrpc::Stall { thread, after, line, until, .. } = stall.clone();
-            let recorded = Stall { thread, after, line, until, then: None };
-            trace.stalled(at, place(stall.node), &stall.to_string(), recorded);
+            let recorded = Stall { thread: with_message_names(&thread), after, line, until, then: None };
+            trace.stalled(at, place(stall.node), &with_message_names(&stall.to_string()), recorded);
         }
         What::WentOn { stall, line } => trace.went_on(stall, line),
         What::NodeStarted { node, incarnation } => {

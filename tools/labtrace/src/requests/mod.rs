@@ -110,5 +110,10 @@ pub fn message_name(kind: &str) -> &str {
 
 /// The same for each word in the simulator's description of a fault, whose own wording is part of a run's hash.
 pub fn with_message_names(text: &str) -> String {
-    text.split(' ').map(message_name).collect::<Vec<_>>().join(" ")
+    // A thread's name is quoted, as in `'FreezeShard handler'`.
+    let rename = |word: &str| match word.strip_prefix('\'') {
+        Some(quoted) => format!("'{}", message_name(quoted)),
+        None => message_name(word).to_owned(),
+    };
+    text.split(' ').map(rename).collect::<Vec<_>>().join(" ")
 }
