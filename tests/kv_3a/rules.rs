@@ -139,7 +139,15 @@ pub(super) fn answers_after_commit(test: Graded) {
 /// A get reflects all earlier writes, whatever their keys and values. A leader that cannot reach a majority cannot
 /// guarantee that, so it must not serve gets.
 pub(super) fn reads_need_majority(test: Graded) {
-    test.with_service_script(3, None, log::reads_need_majority);
+    test.with_service_script(3, None, |script| {
+        log::reads_need_majority(script);
+        // These clients have no sessions yet.
+        script.sweep_late_replies(
+            |client| put_of(0x1000 + client, 1, "late", "b"),
+            |client| get_of(0x1000 + client, 1, "late"),
+            |_| true,
+        );
+    });
 }
 
 /// A new leader overwrites the entry that a handler is waiting for. The handler must neither reply Ok nor wait

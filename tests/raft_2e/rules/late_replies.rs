@@ -17,12 +17,16 @@ enum Held {
     Read,
     Rejection,
     Snapshot,
+    /// Heartbeats, whose replies arrive in time, but stall their threads.
+    Stalled,
 }
 
 /// S0's peers must reply like correct followers.
 pub(super) fn sweep(script: &mut Script) {
     let mut failover = Duration::MAX;
-    for held in [Held::Vote, Held::Heartbeat, Held::Entry, Held::Read, Held::Rejection, Held::Snapshot] {
+    for held in
+        [Held::Vote, Held::Heartbeat, Held::Entry, Held::Read, Held::Rejection, Held::Snapshot, Held::Stalled]
+    {
         let deposed = script.now();
         let term = script.depose();
         script.release();
@@ -32,7 +36,10 @@ pub(super) fn sweep(script: &mut Script) {
         let index = commit(script);
         failover = failover.min(script.now() - deposed);
         hold(script, held, index);
-        let read = script.read_after_failover(&format!("{held:?}"), failover, || script.begin_read());
+        let read = match held {
+            Held::Stalled => script.read_after_stall(failover, || script.begin_read()),
+            _ => script.read_after_failover(&format!("{held:?}"), failover, || script.begin_read()),
+        };
         let why = format!(
             "no peer had heard from S0 for {} ms, which was once enough for S0 to be elected and commit an entry",
             failover.as_millis()
@@ -45,7 +52,7 @@ pub(super) fn sweep(script: &mut Script) {
 fn hold(script: &Script, held: Held, last: Index) {
     match held {
         Held::Vote => _ = script.depose(),
-        Held::Heartbeat => {}
+        Held::Heartbeat | Held::Stalled => {}
         Held::Entry => _ = script.start(&command("acknowledged late")),
         Held::Read => _ = script.begin_read(),
         Held::Rejection => {

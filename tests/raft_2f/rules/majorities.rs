@@ -1,8 +1,10 @@
 //! Checkpoints on which configuration a server uses, and on the majorities that it counts.
 
+use std::time::Duration;
+
 use harness::{
-    AGREED_POLL, AGREED_WITHIN, Arrived, Graded, NO_ENTRY, SILENCE_MAX, Script, append, command, entry_id,
-    rule, vote_request_with,
+    AGREED_POLL, AGREED_WITHIN, Arrived, Graded, NO_ENTRY, SCRIPT_POLL, SILENCE_MAX, Script, append, command,
+    entry_id, rule, vote_request_with,
 };
 use labraft::{Configuration, RequestVoteReply, ServerId, Term};
 
@@ -161,7 +163,38 @@ pub(crate) fn stickiness_is_no_lease(test: Graded) {
             script.read_index().is_none(),
             "S0's `read_index` returned an index, although no request of S0 has reached a peer for 3 s",
         );
+        read_after_short_delay(script);
     });
+}
+
+/// The same for a reply that is so little late that its call has not given up. The read begins as soon as a new leader
+/// could have committed an entry.
+fn read_after_short_delay(script: &mut Script) {
+    const DELAY: Duration = Duration::from_millis(150);
+    let mut failover = Duration::MAX;
+    script.release();
+    for _ in 0..6 {
+        let deposed = script.now();
+        let term = script.depose();
+        lead_after(script, term);
+        failover = failover.min(script.now() - deposed);
+    }
+    script.hold_all_replies();
+    script.wait_until(AGREED_WITHIN, SCRIPT_POLL, || !script.world().held().is_empty());
+    script.lose_requests();
+    script.sleep(DELAY.min(failover));
+    script.release_held();
+    script.sleep(failover.saturating_sub(DELAY) + AGREED_POLL);
+    script.expect(
+        rule::READ_NEEDS_MAJORITY,
+        "S0's `read_index` returns an error",
+        script.read_index().is_none(),
+        format_args!(
+            "S0's `read_index` returned an index, although no peer had heard from S0 for {} ms.\nEarlier in this run, \
+             that was long enough to elect a leader and commit an entry.",
+            failover.as_millis()
+        ),
+    );
 }
 
 /// Makes `peers` grant their votes, and the others deny them.

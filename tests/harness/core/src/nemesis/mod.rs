@@ -9,7 +9,7 @@ mod injector;
 mod plan;
 mod scaled_stalls;
 mod storm;
-mod targeted_stalls;
+pub(crate) mod targeted_stalls;
 
 use std::time::Duration;
 

@@ -5,6 +5,7 @@
 use std::cell::RefCell;
 use std::time::Duration;
 
+use labrpc::internal::stall_next_thread;
 use labrpc::{Event, Leg, NodeId, Observer, Stream, What, World};
 
 /// The fraction of targeted messages that trigger a stall.
@@ -19,6 +20,8 @@ pub struct TargetedStalls {
     world: World,
     random: RefCell<Stream>,
     targets: RefCell<Vec<StallTarget>>,
+    /// Chooses the stalls of the threads that run next; `None` if only the receiving threads stall.
+    next_threads: Option<RefCell<Stream>>,
 }
 
 /// The threads that a fault targets: a server's threads that receive one kind of message.
@@ -37,7 +40,12 @@ pub struct StallTarget {
 impl TargetedStalls {
     /// Starts with no targets.
     pub fn new(world: World, random: Stream) -> TargetedStalls {
-        TargetedStalls { world, random: RefCell::new(random), targets: RefCell::default() }
+        TargetedStalls {
+            world,
+            random: RefCell::new(random),
+            targets: RefCell::default(),
+            next_threads: None,
+        }
     }
 
     /// Starts stalling these threads.
@@ -71,13 +79,23 @@ impl Observer for TargetedStalls {
         let is_hit = |target: &&StallTarget| {
             (target.node, target.kind, target.leg) == (message.to, message.kind, message.leg)
         };
-        let target = targets.iter().find(is_hit);
+        let Some(target) = targets.iter().find(is_hit) else { return };
         let mut random = self.random.borrow_mut();
-        if let Some(target) = target.filter(|_| random.chance(SHARE)) {
+        if random.chance(SHARE) {
             // The observer runs on the thread that received the message.
             self.world.stall_here(step(&mut random), target.span);
+        } else if let Some(random) = &self.next_threads
+            && target.leg == Leg::Reply
+        {
+            stall_next_thread(&self.world, step(&mut random.borrow_mut()), target.span);
         }
     }
+}
+
+/// Makes `stalls` follow a reply: if the thread that receives it does not stall, the server's next thread may. In a
+/// design with timeouts or an event loop, that is the one that acts on the reply.
+pub fn with_next_threads(stalls: TargetedStalls, random: Stream) -> TargetedStalls {
+    TargetedStalls { next_threads: Some(RefCell::new(random)), ..stalls }
 }
 
 /// Picks a random step at which a thread stalls.

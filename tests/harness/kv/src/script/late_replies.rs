@@ -20,6 +20,8 @@ enum Held {
     Get,
     Heartbeat,
     Vote,
+    /// A write, whose replies arrive in time, but stall their threads.
+    Stalled,
 }
 
 impl ServiceScript {
@@ -35,9 +37,8 @@ impl ServiceScript {
         G: Request<Reply = Result<U, WrongLeader>> + Clone + Debug,
     {
         let mut failover = Duration::MAX;
-        for (client, held) in
-            [(0xe1, Held::Vote), (0xe4, Held::Heartbeat), (0xe7, Held::Get), (0xea, Held::Write)]
-        {
+        let cases = [Held::Vote, Held::Heartbeat, Held::Get, Held::Write, Held::Stalled, Held::Stalled];
+        for (client, held) in (0xe1..).step_by(3).zip(cases) {
             let deposed = self.raft.now();
             let term = self.raft.depose();
             self.raft.release();
@@ -45,14 +46,17 @@ impl ServiceScript {
             self.ask(&write(client));
             failover = failover.min(self.raft.now() - deposed);
             match held {
-                Held::Write => _ = self.send(&write(client + 1)),
+                Held::Write | Held::Stalled => _ = self.send(&write(client + 1)),
                 Held::Get => _ = self.send(&get(client + 1)),
                 Held::Heartbeat => {}
                 Held::Vote => _ = self.raft.depose(),
             }
             self.raft.hold_all_replies();
-            let read =
-                self.raft.read_after_failover(&format!("{held:?}"), failover, || self.send(&get(client + 2)));
+            let begin_read = || self.send(&get(client + 2));
+            let read = match held {
+                Held::Stalled => self.raft.read_after_stall(failover, begin_read),
+                _ => self.raft.read_after_failover(&format!("{held:?}"), failover, begin_read),
+            };
             self.raft.wait_until(REPLIED_WITHIN, POLL_INTERVAL, || read.is_over());
             if let Some(Ok(reply)) = read.answer()
                 && is_served(&reply)

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use harness_core::cases::swept_delay;
 use harness_core::limits::SCRIPT_POLL;
-use labraft::Term;
+use labraft::{AppendEntriesArgs, Term};
+use labrpc::{Leg, Request};
 
 use super::{Script, heartbeat};
 
@@ -48,5 +49,20 @@ impl Script {
         self.sleep(delay.saturating_sub(failover));
         self.release_held();
         read
+    }
+
+    /// Like [`Script::read_after_failover`], but the held replies arrive at once, and the threads that handle them may
+    /// stall instead. They resume just before or just after the read begins, depending on the seed.
+    pub fn read_after_stall<T>(&self, failover: Duration, begin_read: impl FnOnce() -> T) -> T {
+        self.wait_until(HELD_WITHIN, SCRIPT_POLL, || !self.world().held().is_empty());
+        self.sleep(ROUND_TRIP);
+        self.lose_requests();
+        let stall = if self.world().seed().is_multiple_of(2) { failover } else { failover + 2 * ROUND_TRIP };
+        self.stall_over(Leg::Reply, AppendEntriesArgs::KIND, stall, || {
+            self.release_held();
+            self.sleep(ROUND_TRIP);
+        });
+        self.sleep(failover);
+        begin_read()
     }
 }

@@ -41,6 +41,8 @@ pub(super) struct Peers {
     pub(super) logs: Option<Arc<Mutex<Vec<FollowerLog>>>>,
     /// By how much the term in a reply to InstallSnapshot exceeds that of the request.
     pub(super) snapshot_terms_ahead: Term,
+    /// The peers reject an InstallSnapshot with a lower term.
+    pub(super) snapshot_term: Term,
     /// What was attached to the last snapshot that arrived.
     pub(super) snapshot_configuration: Option<Configuration>,
 }
@@ -58,6 +60,7 @@ impl Default for Peers {
             append: Box::new(|_, args| AppendEntriesReply { term: args.term, success: true, conflict: None }),
             logs: None,
             snapshot_terms_ahead: 0,
+            snapshot_term: 0,
         }
     }
 }
@@ -85,6 +88,9 @@ pub(super) fn start_peer(world: &World, peer: ServerId, peers: &Arc<Mutex<Peers>
                 peers.snapshot_configuration = Configuration::attached_to(&args.snapshot);
                 let request = RaftRequest::of_snapshot(&args);
                 peers.arrived.push(Arrived { at: too.now(), peer, request });
+                if args.term < peers.snapshot_term {
+                    return InstallSnapshotReply { term: peers.snapshot_term };
+                }
                 if let Some(logs) = peers.logs.as_ref().filter(|_| peers.snapshot_terms_ahead == 0) {
                     logs.lock()[peer - 1].install_snapshot(&args);
                 }

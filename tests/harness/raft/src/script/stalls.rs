@@ -4,8 +4,11 @@
 //! from a majority. A script that stalls S0 therefore uses [`Script::append_as_leader`] and
 //! [`Script::start_unless_deposed`].
 
+use std::cell::Cell;
+use std::rc::Rc;
 use std::time::Duration;
 
+use harness_core::limits::AGREED_POLL;
 use harness_core::nemesis::StallTarget;
 use harness_core::node_of;
 use labraft::{Command, EntryId};
@@ -19,12 +22,35 @@ const LOOK: Duration = Duration::from_millis(100);
 
 impl Script {
     /// While `meanwhile` runs, stalls about half of the S0 threads that receive a message with the given leg and
-    /// kind. Each thread stalls for `stall` within its next few steps.
+    /// kind. Each thread stalls for `stall` within its next few steps. After any other such reply, the next thread of S0 to
+    /// run stalls instead, because the reply may have been passed to it.
     pub fn stall_over(&self, leg: Leg, kind: &'static str, stall: Duration, meanwhile: impl FnOnce()) {
         let target = StallTarget { node: node_of(S0), kind, leg, span: stall };
         self.targeted_stalls.begin(target);
         meanwhile();
         self.targeted_stalls.end(target);
+    }
+
+    /// Skips `skipped` of S0's unlocks, and stalls the thread that makes the next one. Returns when that stall will end, or
+    /// `None` if S0 does not unlock that often `within` this time.
+    pub fn stall_at_unlock(&self, skipped: u64, stall: Duration, within: Duration) -> Option<Duration> {
+        let end = Rc::new(Cell::new(None));
+        let noted = end.clone();
+        let world = self.world().clone();
+        let unlocks = Cell::new(0);
+        self.world().stall_after_unlocks(move |node, _| {
+            if node != node_of(S0) || unlocks.replace(unlocks.get() + 1) != skipped {
+                return None;
+            }
+            noted.set(Some(world.now() + stall));
+            Some(stall)
+        });
+        let limit = self.now() + within;
+        while end.get().is_none() && self.now() < limit {
+            self.sleep(AGREED_POLL);
+        }
+        self.world().stall_after_unlocks(|_, _| None);
+        end.get()
     }
 
     /// Submits `command` to S0 on a thread that stalls for `stall` within its next few steps.
