@@ -48,7 +48,7 @@ rules! {
         performance("gets stay fast with many concurrent readers", "median over all seeds")
             .owned_by(&["3c::read_speed"]).about(SERVICE).shows_as(Symptom::Latency);
     CLIENTS_DELAY_NOBODY =
-        performance("clients do not delay each other's operations", "median over all seeds")
+        performance("concurrent writes take about equally long", "median over all seeds")
             .owned_by(&["3a::concurrent", "4b::under_load"]).about(SERVICE).shows_as(Symptom::Latency);
     CLIENT_KEEPS_ASKING =
         liveness("a client tries each server in turn until one executes the operation", "Raft 8")

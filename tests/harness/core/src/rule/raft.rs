@@ -89,6 +89,8 @@ rules! {
     CANDIDATE_FOLLOWS =
         liveness("a candidate that hears from the leader of its term becomes a follower", "Raft 5.2")
             .about(ELECTIONS).after(Input::Append);
+    CANDIDATE_STAYS = performance("a candidate that rejects a stale request still wins with its votes", "Raft 5.2")
+        .owned_by(&["2a::leader_stays"]).about(ELECTIONS).shows_as(Symptom::Timeout);
     ONE_LEADER = safety("a term has at most one leader", "Raft 5.2, Election Safety").about(ELECTIONS);
     NO_LEADER_IN_MINORITY =
         safety("no server becomes leader without a majority", "Raft 5.2").about(ELECTIONS);
@@ -140,6 +142,9 @@ rules! {
     REFUSAL_KEEPS_TIMER =
         liveness("denying a vote does not reset the election timer", "Raft 5.2, Figure 2").about(TIMERS)
             .after(Input::VoteRequest);
+    CALLS_KEEP_TIMER =
+        liveness("neither `get_state` nor a refused `start` resets the election timer", "Raft 5.2, Figure 2")
+            .about(TIMERS);
     REPLY_KEEPS_TIMER = contract(
         "a reply that denies a vote does not reset the candidate's election timer",
         "Raft 5.2, Figure 2",
@@ -398,6 +403,10 @@ rules! {
     ).about(SNAPSHOTS);
     HEARTBEATS_DURING_SNAPSHOT = performance(
         "a leader keeps sending heartbeats to a follower while a snapshot is in flight",
+        "Raft 5.2, 7",
+    ).owned_by(&["2d::snapshot_install_crash"]).about(SNAPSHOTS).shows_as(Symptom::Timeout);
+    HEARTBEATS_BESIDE_SNAPSHOT = performance(
+        "a follower that needs the snapshot does not stop the heartbeats to the others",
         "Raft 5.2, 7",
     ).owned_by(&["2d::snapshot_install_crash"]).about(SNAPSHOTS).shows_as(Symptom::Timeout);
     SNAPSHOT_DOES_NOT_WAIT = performance("`snapshot` waits for neither a peer nor a timer", "Raft 7")

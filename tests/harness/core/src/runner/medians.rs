@@ -103,7 +103,7 @@ const MEDIAN_LIMITS: [MedianLimit; 12] = [
         measure: WRITE_SPREAD,
         at_most: WRITE_SPREAD_MAX,
         rules: &[rule::CLIENTS_DELAY_NOBODY],
-        expected: "similar latency for all writes, however many clients there are",
+        expected: "a mean latency of writes that is close to that of the fastest ones",
         seen: "many writes are delayed even without faults.\n\
                In half of the runs the average write took at least {} times as long as the fastest ones.\n\
                Does each handler wake up as soon as its own operation has been applied?",

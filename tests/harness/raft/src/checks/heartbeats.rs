@@ -34,6 +34,10 @@ struct Request {
     /// The leader's running time; `Duration::MAX` from a change of faults until the leader next acts.
     at: Duration,
     is_snapshot: bool,
+    /// True if the follower has replied since.
+    is_answered: bool,
+    /// True from a snapshot for this follower until its reply to one.
+    needs_snapshot: bool,
 }
 
 impl Heartbeats {
@@ -70,7 +74,14 @@ impl Heartbeats {
             }
             RaftEvent::State { of, .. } => self.servers[of.server].latest.clear(),
             RaftEvent::RequestDelivered { to, request, .. } => self.servers[to.server].sees(request.term()),
-            RaftEvent::ReplyDelivered { to, reply, .. } => self.servers[to.server].sees(reply.term()),
+            RaftEvent::ReplyDelivered { from, to, request, reply } => {
+                let sender = &mut self.servers[to.server];
+                sender.sees(reply.term());
+                if let Some(latest) = sender.latest.get_mut(from.server) {
+                    latest.is_answered = true;
+                    latest.needs_snapshot &= !matches!(request, RaftRequest::Snapshot(_));
+                }
+            }
             RaftEvent::Booted { incarnation } => {
                 self.servers[incarnation.server] = Sender::default();
                 self.note_fault();
@@ -95,9 +106,11 @@ impl Heartbeats {
         if term < sender.term {
             return Ok(());
         }
-        let (node, mut verdict) = (nodes.of(leader), Ok(()));
+        let node = nodes.of(leader);
         let now = world.running_time(node);
-        sender.latest.resize(nodes.servers, Request { at: now, is_snapshot: false });
+        let first = Request { at: now, is_snapshot: false, is_answered: false, needs_snapshot: false };
+        sender.latest.resize(nodes.servers, first);
+        let mut neglected = None;
         for (follower, latest) in sender.latest.iter_mut().enumerate() {
             // A server that is not a voter is owed nothing.
             let is_voter = voters.is_none_or(|voters| voters.contains(follower));
@@ -105,13 +118,18 @@ impl Heartbeats {
             if is_voter && follower != leader && now - latest.at > HEARTBEAT_GAP_MAX {
                 let peer = nodes.of(follower);
                 if world.is_up(peer) && !world.is_cut(node, peer) && !world.is_cut(peer, node) {
-                    verdict = Err(silent(leader, term, follower, now - latest.at, latest.is_snapshot));
+                    neglected = Some((follower, now - latest.at));
                 }
                 latest.at = now;
             }
         }
+        let verdict = match neglected {
+            Some((follower, gap)) => Err(silent(leader, sender, follower, gap)),
+            None => Ok(()),
+        };
         if let Some((follower, is_snapshot)) = sends {
-            sender.latest[follower] = Request { at: now, is_snapshot };
+            let needs_snapshot = is_snapshot || sender.latest[follower].needs_snapshot;
+            sender.latest[follower] = Request { at: now, is_snapshot, is_answered: false, needs_snapshot };
         }
         verdict
     }
@@ -144,21 +162,22 @@ impl Sender {
 }
 
 #[cold]
-fn silent(
-    leader: ServerId,
-    term: Term,
-    follower: ServerId,
-    gap: Duration,
-    after_snapshot: bool,
-) -> Violation {
-    let (rule, question) = match after_snapshot {
-        true => (
+fn silent(leader: ServerId, sender: &Sender, follower: ServerId, gap: Duration) -> Violation {
+    let term = sender.term;
+    let latest = sender.latest[follower];
+    let behind = sender.latest.iter().position(|other| other.needs_snapshot);
+    let (rule, question) = match behind {
+        _ if latest.is_snapshot => (
             rule::HEARTBEATS_DURING_SNAPSHOT,
-            "Its last request was InstallSnapshot: do heartbeats wait for the reply?",
+            "Its last request was InstallSnapshot: do heartbeats wait for the reply?".to_owned(),
         ),
-        false => (
+        Some(behind) if behind != follower && latest.is_answered => (
+            rule::HEARTBEATS_BESIDE_SNAPSHOT,
+            format!("S{behind} needs the snapshot: does a round of heartbeats end there?"),
+        ),
+        _ => (
             rule::HEARTBEATS_GO_ON,
-            "Do heartbeats wait for an earlier call to return, or stop after a call has failed?",
+            "Do heartbeats wait for an earlier call to return, or stop after a call has failed?".to_owned(),
         ),
     };
     Violation::new(

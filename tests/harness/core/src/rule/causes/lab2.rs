@@ -17,6 +17,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
             "starting an election does not reset the timer, or the timeout is not drawn again for each election";
         REPLY_KEEPS_TIMER:
             "a candidate resets its timer on every reply, or draws a new timeout in each turn of its event loop";
+        CANDIDATE_STAYS: "a handler changes the role before it has checked the request's term";
         TIMEOUT_DOES_NOT_GROW:
             "the timeout depends on the term, or a backoff is not reset when the server follows a leader";
         SINGLE_SERVER_WINS:
@@ -59,6 +60,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         SINGLE_SERVER_WINS: "votes are counted only when a reply arrives; fix `2a::single_server` first";
         REFUSAL_KEEPS_TIMER:
             "the election timer is reset when a vote is denied, or whenever a higher term is adopted";
+        CALLS_KEEP_TIMER: "a `select!` loop creates its timeout anew in each turn, so every event restarts it";
         GET_STATE_RETURNS, START_RETURNS, REQUEST_ANSWERED [Blocked]:
             "a lock is held while sending to the service, or across an RPC";
         FEW_MESSAGES, SENT_ABOUT_ONCE: "every request resends the whole log: does `next_index` ever advance?";
@@ -98,6 +100,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         LOG_IS_CUT:
             "the server ignores its service's snapshots, for example after a restart or after installing one";
         HEARTBEATS_DURING_SNAPSHOT: "the leader sends no heartbeats while a snapshot is in flight";
+        HEARTBEATS_BESIDE_SNAPSHOT: "the loop over the followers uses `break` or `return` where it should `continue`";
         NO_HOLE, SNAPSHOT_SAVED_WITH_INDEX: "the state and the snapshot are saved separately, or were captured at different times";
         NO_HOLE: "a save overwrote the snapshot with empty bytes, or `snapshot` calls `save`";
         SNAPSHOT_TERM:
