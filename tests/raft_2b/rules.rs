@@ -206,9 +206,12 @@ pub(super) fn commits_by_majority(test: Graded) {
     test.with_script(5, commits::commits_by_majority);
 }
 
-/// A follower's service receives the entries that the leader has committed, in log order.
+/// A follower's service receives the entries that the leader has committed, in log order, even if it pauses.
 pub(super) fn applies_in_order(test: Graded) {
-    test.with_script(3, commits::applies_in_order);
+    test.with_script(3, |script| {
+        commits::applies_in_order(script);
+        commits::service_pauses(script);
+    });
 }
 
 /// A follower applies the entries that its leader has committed, but only those known to match the leader's log. It
@@ -322,9 +325,15 @@ pub(super) fn ack_for_what_was_sent(test: Graded) {
     test.with_script(3, acknowledgements::ack_for_what_was_sent);
 }
 
-/// A reply from a previous term in which S0 was leader does not count in its current term.
+/// A reply from a previous term in which S0 was leader does not count in its current term, whether it leads or follows.
 pub(super) fn ack_of_earlier_term(test: Graded) {
-    test.with_script(5, acknowledgements::ack_of_earlier_term);
+    test.with_script(5, |script| {
+        if script.world().seed().is_multiple_of(3) {
+            acknowledgements::ack_reaches_a_follower(script);
+        } else {
+            acknowledgements::ack_of_earlier_term(script);
+        }
+    });
 }
 
 /// A leader whose entries are rejected in a reply with a higher term steps down instead of backtracking.
@@ -350,6 +359,7 @@ pub(super) fn refused_by_later_term(test: Graded) {
 }
 
 /// Candidates that the server rejects, for any reason and in any term, do not prevent it from starting an election.
+/// Neither does a service that keeps calling it.
 pub(super) fn refused_votes_keep_timer(test: Graded) {
     test.with_script(3, denied_votes::refused_votes_keep_timer);
 }

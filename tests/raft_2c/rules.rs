@@ -102,6 +102,7 @@ pub(super) fn term_survives(test: Graded) {
             format_args!("after a crash, S0 was in term {term}, but accepted a heartbeat of term 9"),
         );
         terms::on_each_path(script);
+        terms::late_rejection(script);
     });
 }
 

@@ -5,6 +5,7 @@
 
 mod hints;
 mod late;
+mod stale_replies;
 mod terms;
 mod transfers;
 
@@ -206,13 +207,18 @@ pub(super) fn snapshot_keeps_suffix(test: Graded) {
         // S0 has acknowledged entries 1 to 6, but knows only the first to be committed.
         script.replicate(1, append(3, 1, NO_ENTRY, &[3; 6], 1));
         script.wait_applied(1);
-        script.install_snapshot(1, snapshot(3, 1, entry_id(4, 3)));
+        let (covered, suffix) = match script.world().seed() % 3 {
+            1 => (4, "entries 5 and 6"),
+            2 => (5, "entry 6"),
+            _ => (2, "entries 3 to 6"),
+        };
+        script.install_snapshot(1, snapshot(3, 1, entry_id(covered, 3)));
         script.sleep(Duration::from_millis(50));
         let disk = script.disk();
         let last = disk.last_included.index + disk.log.len();
         script.expect_of_save(
             rule::SUFFIX_STAYS,
-            "S0 keeps entries 5 and 6, which it has acknowledged, on disk",
+            format_args!("S0 keeps {suffix}, which it has acknowledged, on disk"),
             last == 6,
             format_args!("S0's disk has {disk:?}"),
         );
@@ -264,7 +270,8 @@ pub(super) fn snapshot_overtakes_entries(test: Graded) {
 /// A leader that has discarded the entries a follower needs sends its snapshot, followed by the remaining entries.
 /// It steps down if an InstallSnapshot request or reply has a higher term.
 ///
-/// It resends a snapshot that is lost, and a reply acknowledges only the snapshot that was sent.
+/// It resends a snapshot that is lost, and a reply acknowledges only the snapshot that was sent. A stale reply leaves no
+/// follower behind.
 pub(super) fn leader_sends_snapshot(test: Graded) {
     test.with_script(3, |script| {
         // As a follower, S0 receives either the covered entries or the snapshot. None of its own messages has them.
@@ -298,6 +305,8 @@ pub(super) fn leader_sends_snapshot(test: Graded) {
         terms::higher_terms(script);
         transfers::lost_and_overtaken(script);
         script.check_recovery_beside_dead_follower(InstallSnapshotArgs::KIND, rule::SNAPSHOT_SENT);
+        stale_replies::rejection_after_repair(script);
+        stale_replies::snapshot_of_earlier_term(script);
     });
 }
 

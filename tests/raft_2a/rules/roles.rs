@@ -87,45 +87,63 @@ pub(super) fn refused_candidate_adopts(script: &mut Script) {
     );
 }
 
-/// S1's denial arrives promptly in one election, and shortly before S0's timer is likely to expire in the next. If it
-/// does not affect the timer, the 16 shortest elections are all of the first kind in one run out of three million,
-/// whatever S0's timeouts are. S2 never replies, because a candidate may give up once a majority has denied it.
+/// S1's denial arrives promptly in one election, and late in the next. If that does not affect the timer, the shortest
+/// elections are all of the first kind in one run out of three million, whatever S0's timeouts are. S2 never replies,
+/// because a candidate may give up once a majority has denied it.
+///
+/// The denial first comes shortly before S0's timer is likely to expire. Then it comes before a call may time out.
 pub(super) fn denials_keep_timer(script: &mut Script) {
-    const PAIRS: usize = 24;
-    const SHORTEST: usize = 16;
     const PROMPT: Duration = Duration::from_millis(5);
+    const IN_TIME: Duration = Duration::from_millis(120);
     script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
     let led = script.lead(1);
     script.hold_replies(1);
     script.cut_replies(2);
-    let (mut stood, mut term) = stands_after(script, led);
-    let mut election = |delay: Duration| {
-        script.sleep((stood + delay).saturating_sub(script.now()));
-        script.release_held();
-        let begun = stood;
-        (stood, term) = stands_after(script, term);
-        stood.saturating_sub(begun)
-    };
-    // An election shorter than `cutoff` may have ended before a late denial, so it counts for neither kind.
-    let cutoff = [PROMPT; 8].map(&mut election).into_iter().fold(Duration::MAX, Duration::min);
-    let (mut prompt, mut late) = (Vec::new(), Vec::new());
-    for _ in 0..PAIRS {
-        prompt.extend(Some(election(PROMPT)).filter(|&lasted| lasted > cutoff));
-        late.extend(Some(election(cutoff * 9 / 10)).filter(|&lasted| lasted > cutoff));
+    let mut last = stands_after(script, led);
+    let mut cutoff = Duration::MAX;
+    for _ in 0..8 {
+        cutoff = cutoff.min(election(script, &mut last, PROMPT));
     }
-    prompt.sort_unstable();
-    let (Some(prompt), Some(late)) = (prompt.get(SHORTEST - 1), late.iter().min()) else { return };
-    script.expect(
-        rule::REPLY_KEEPS_TIMER,
-        "S0's elections last equally long whether a denial arrives early or late",
-        late <= prompt,
-        format_args!(
-            "a late denial postpones S0's next election: elections that lasted long enough to receive one took at \
-             least {} ms, but {SHORTEST} of {PAIRS} with a prompt denial took at most {} ms",
-            late.as_millis(),
-            prompt.as_millis()
-        ),
-    );
+    // An election shorter than the cutoff may have ended before a late denial, so it counts for neither kind.
+    for (delay, cutoff, pairs, shortest) in
+        [(cutoff * 9 / 10, cutoff, 24, 16), (IN_TIME, IN_TIME + PROMPT, 72, 21)]
+    {
+        // Beside long timeouts, so short a delay would not show, and the elections would use up the test's time.
+        if delay == IN_TIME && script.now() > Duration::from_secs(40) {
+            break;
+        }
+        let mut prompt = Vec::new();
+        let mut late = Vec::new();
+        for _ in 0..pairs {
+            prompt.push(election(script, &mut last, PROMPT));
+            late.push(election(script, &mut last, delay));
+        }
+        prompt.retain(|&lasted| lasted > cutoff);
+        late.retain(|&lasted| lasted > cutoff);
+        prompt.sort_unstable();
+        let (Some(prompt), Some(late)) = (prompt.get(shortest - 1), late.iter().min()) else { continue };
+        script.expect(
+            rule::REPLY_KEEPS_TIMER,
+            "S0's elections last equally long whether a denial arrives early or late",
+            late <= prompt,
+            format_args!(
+                "a late denial postpones S0's next election: elections that lasted long enough to receive one took at \
+                 least {} ms, but {shortest} of {pairs} with a prompt denial took at most {} ms",
+                late.as_millis(),
+                prompt.as_millis()
+            ),
+        );
+    }
+}
+
+/// Releases the held replies `delay` after the start of S0's `last` election, which is given with its term. Waits for the
+/// next election, and returns how long that one has lasted.
+fn election(script: &mut Script, last: &mut (Duration, Term), delay: Duration) -> Duration {
+    let (begun, term) = *last;
+    script.sleep((begun + delay).saturating_sub(script.now()));
+    script.release_held();
+    *last = stands_after(script, term);
+    last.0.saturating_sub(begun)
 }
 
 /// The votes for S0 arrive in time, but the threads that count them stall while S2 wins a higher term. A

@@ -42,6 +42,43 @@ pub(super) fn applies_in_order(script: &mut Script) {
     }
 }
 
+/// S0's service has received its three entries, of term 1. It takes 2 s for the next one, while more are committed. Nothing
+/// is required of S0 until that pause is over.
+pub(super) fn service_pauses(script: &mut Script) {
+    const PAUSE: Duration = Duration::from_secs(2);
+    const HEARTBEATS: u32 = 20;
+    const FIRST: Index = 4;
+    const LAST: Index = FIRST + HEARTBEATS as Index;
+    let term = script.get_state().0 + 10;
+    let heartbeat = |commit| append(term, 1, entry_id(LAST, term), &[], commit);
+    script.slow_at(FIRST, PAUSE);
+    script.replicate(1, append(term, 1, entry_id(3, 1), &[term; LAST - 3], 3));
+    script.append_as_leader(1, heartbeat(FIRST));
+    script.wait_applied(FIRST);
+    for commit in FIRST + 1..=LAST {
+        script.send(1, heartbeat(commit));
+        script.sleep(PAUSE / HEARTBEATS);
+    }
+    script.append_as_leader(1, heartbeat(LAST));
+    script.wait_until(AGREED_WITHIN, SCRIPT_POLL, || script.applied().last().map(index_of) >= Some(LAST));
+    for (index, message) in (1..).zip(script.applied()) {
+        if index_of(&message) != index {
+            script.fail_on_applied(
+                &message,
+                rule::APPLIED_IN_ORDER,
+                format_args!("S0 applies entry {index} next, however long its service takes"),
+                format_args!(
+                    "S0 applied entry {} after entry {}.\nIts service had paused for {} s after entry {FIRST}.",
+                    index_of(&message),
+                    index - 1,
+                    PAUSE.as_secs()
+                ),
+            );
+        }
+    }
+    script.wait_applied(LAST);
+}
+
 pub(super) fn commits_with_leader(script: &mut Script) {
     script.replicate(1, append(3, 1, NO_ENTRY, &[1, 1, 1], 1));
     script.wait_applied(1);

@@ -1,7 +1,7 @@
 //! The stage 2B checkpoint about denied votes and the election timer: each reason for a denial, in each term in which
-//! it can occur.
+//! it can occur. Calls from the service must not reset that timer either.
 
-use harness::{NO_ENTRY, Rule, Script, Timeouts, append, entry_id, rule, vote_request_with};
+use harness::{NO_ENTRY, Rule, Script, Timeouts, append, command, entry_id, rule, vote_request_with};
 use labraft::{EntryId, Term};
 
 /// The last entry of S0's log, [1, 2, 2].
@@ -10,6 +10,9 @@ const LAST: EntryId = EntryId { index: 3, term: 2 };
 pub(super) fn refused_votes_keep_timer(script: &mut Script) {
     let timeouts = script.watch_timeouts();
     script.replicate(1, append(timeouts.term + 10, 1, NO_ENTRY, &[1, 2, 2], 0));
+    // Every case calls `get_state`, so this one comes first.
+    let what = "calls of `get_state`";
+    script.check_keeps_timer(rule::CALLS_KEEP_TIMER.judging(&"get_state"), &timeouts, what, |_, _| {});
 
     let logs = [
         ("an empty log", NO_ENTRY),
@@ -38,6 +41,12 @@ pub(super) fn refused_votes_keep_timer(script: &mut Script) {
     );
     let what = "in a term in which it has already voted";
     check_denials(script, &timeouts, rule::ONE_VOTE, what, LAST, |term| term);
+
+    lead(script);
+    let what = "calls of `start`, which it refuses";
+    script.check_keeps_timer(rule::CALLS_KEEP_TIMER.judging(&"start"), &timeouts, what, |script, _| {
+        script.start(&command("refused"));
+    });
 }
 
 /// S2, whose log ends with `last`, keeps requesting a vote that S0 must deny because of `reason`. `asked_in` maps

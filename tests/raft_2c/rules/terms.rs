@@ -1,6 +1,8 @@
 //! Stage 2C: a new term reaches S0 on each path through each handler. S0 then makes a promise in that term, which must
 //! survive a crash. Until that promise, the chapter lets the term stay in memory.
 
+use std::time::Duration;
+
 use harness::{
     DEPOSED_WITHIN, NO_ENTRY, SCRIPT_POLL, Script, append, entry_id, heartbeat, rule, vote_request,
     vote_request_with,
@@ -45,6 +47,36 @@ pub(super) fn on_each_path(script: &mut Script) {
                 check_entries(script, [old, term], &story)
             }
         }
+    }
+}
+
+/// S0 is deposed while a rejection is on its way, whose term is higher or lower than the new leader's. Its term must not fall.
+pub(super) fn late_rejection(script: &mut Script) {
+    for (rejected_by, deposed_by) in [(2 * AHEAD, AHEAD), (AHEAD, 2 * AHEAD)] {
+        script.answer_appends(|_, args| AppendEntriesReply {
+            term: args.term,
+            success: true,
+            conflict: None,
+        });
+        let old = script.lead(1);
+        let led = script.elect_after(old);
+        script.hold_all_replies();
+        let rejection = AppendEntriesReply { term: led + rejected_by, success: false, conflict: None };
+        script.answer_appends(move |_, _| rejection.clone());
+        script.forget();
+        script.next_request(DEPOSED_WITHIN, |arrived| arrived.request.is_leaders());
+        let term = script.append_entries(2, heartbeat(led + deposed_by, 2)).term;
+        script.release();
+        script.sleep(Duration::from_millis(50));
+        let (now, _) = script.get_state();
+        script.expect(
+            rule::TERM_NEVER_FALLS,
+            format_args!("S0 stays in term {term} or higher"),
+            now >= term,
+            format_args!(
+                "S0 was in term {term}. After a late reply to its request of term {led}, it is in term {now}"
+            ),
+        );
     }
 }
 

@@ -53,7 +53,9 @@ pub(super) fn lost_and_overtaken(script: &mut Script) {
     let (newer, last) = (COVERED + 2, COVERED + 3);
     script.snapshot_at(newer);
     (COVERED..last).for_each(|index| _ = script.start_as_leader(&command(&format!("c{}", index + 1))));
-    script.sleep(Duration::from_millis(300));
+    // On some seeds, the reply comes as soon as there is a newer snapshot, before a call may give up.
+    let is_due = || seed.is_multiple_of(3) && script.disk().last_included.index >= newer;
+    script.wait_until(Duration::from_millis(300), Duration::from_millis(5), is_due);
     script.world().remove_rule(held);
     script.release_held();
     let stored = || logs.lock()[0].terms.len();
