@@ -1,9 +1,9 @@
 //! Moves a service's state. Only the student's code can encode it, so S0 acts as every server in turn, each with its own disk.
 
 use harness_core::node_of;
-use harness_raft::{append, entry_id, snapshot};
+use harness_raft::{RaftRequest, append, entry_id, snapshot};
 use labraft::{
-    AppendEntriesArgs, Bytes, EntryId, Index, InstallSnapshotArgs, PersistentState, Persister, Term,
+    AppendEntriesArgs, Bytes, Entry, EntryId, Index, InstallSnapshotArgs, PersistentState, Persister, Term,
 };
 use labrpc::Disk;
 
@@ -20,6 +20,13 @@ const FILLER_BYTES: usize = 350;
 pub(super) struct DiskImage {
     state: PersistentState,
     snapshot: Bytes,
+}
+
+/// Requests that have filled a log without changing a value.
+pub(super) struct Fill {
+    before: DiskImage,
+    /// Their entries, which follow the log of `before`.
+    entries: Vec<Entry>,
 }
 
 impl DiskImage {
@@ -40,6 +47,7 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
             Move::Restart | Move::RestartFromSnapshot => self.restart(),
             Move::InstallOnEmpty => self.install_on_empty(),
             Move::InstallOnOlder(step) => self.install_on_older(step),
+            Move::InstallAfterFill => self.install_after_fill(),
         }
     }
 
@@ -86,7 +94,24 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
 
     /// Sends requests that change no value, until S0 takes a snapshot. It needs none if it does not log them.
     pub(super) fn fill_log(&mut self, filler: Filler, after: &str) {
-        let end = self.disk_image().last_entry().index;
+        let before = self.disk_image();
+        let end = before.last_entry().index;
+        self.script.raft.forget();
+        self.send_fillers(filler, after, end);
+        // S0 has compacted the entries by now, but its peers have seen them.
+        let mut entries = Vec::new();
+        for arrived in self.script.raft.arrived() {
+            if let RaftRequest::Append(args) = &arrived.request
+                && let Some(known) = (end + entries.len()).checked_sub(args.prev_log_index)
+            {
+                entries.extend(args.entries.iter().skip(known).cloned());
+            }
+        }
+        self.fills.insert(self.group, Fill { before, entries });
+    }
+
+    /// Sends such requests until a snapshot covers more than the entry at `end`.
+    fn send_fillers(&mut self, filler: Filler, after: &str, end: Index) {
         let name = match filler {
             Filler::Gets => "gets",
             Filler::OldDuplicates => "old duplicates",
@@ -135,7 +160,7 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
     fn install_on_empty(&mut self) {
         self.describe("an empty server replaces S0, and receives S0's snapshot");
         self.note_move("InstallSnapshot on an empty server");
-        self.install_on(&DiskImage::default());
+        self.install_on(&DiskImage::default(), Vec::new());
     }
 
     fn install_on_older(&mut self, last: usize) {
@@ -150,13 +175,33 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
         ));
         let image = image.clone();
         self.note_move("InstallSnapshot on older state");
-        self.install_on(&image);
+        self.install_on(&image, Vec::new());
     }
 
-    /// Replaces S0 with a follower that has this disk. It receives S0's snapshot and later entries, and is elected.
-    fn install_on(&mut self, follower: &DiskImage) {
+    fn install_after_fill(&mut self) {
+        let Some(Fill { before, entries }) = self.fills.remove(&self.group) else {
+            return self.install_on_empty();
+        };
+        self.describe(
+            "a server that has missed everything after the last fill replaces S0, and receives S0's snapshot",
+        );
+        self.note_move("InstallSnapshot after a snapshot of its own");
+        self.install_on(&before, entries);
+    }
+
+    /// Replaces S0 with a follower that has this disk, and then applies the `more` entries. It receives S0's snapshot and
+    /// later entries, and is elected.
+    fn install_on(&mut self, follower: &DiskImage, more: Vec<Entry>) {
         let (term, leader) = self.crash();
         self.follow(term, follower);
+        let mut last = follower.last_entry();
+        for entry in more {
+            let next = entry_id(last.index + 1, entry.term);
+            let args = AppendEntriesArgs { entries: vec![entry], ..append(term, 1, last, &[], next.index) };
+            self.script.raft.replicate(1, args);
+            self.script.raft.sleep(APPLIED_WITHIN);
+            last = next;
+        }
         let covered = leader.state.last_included;
         let after_snapshot = append(term, 1, covered, &[], leader.last_entry().index);
         let raft = &mut self.script.raft;

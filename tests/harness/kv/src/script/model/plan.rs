@@ -11,13 +11,18 @@ const STEPS: usize = 60;
 /// How many of the latest requests may arrive again after a move.
 const RECENT: usize = 25;
 
-/// The number of kinds of [`Move`].
+/// The number of requests that the receiver of [`Move::InstallAfterFill`] has missed.
+const MISSED: usize = 4;
+
+/// The number of kinds of [`Move`] that are drawn at random.
 const MOVES: u64 = 4;
 
 pub(super) enum Step<S> {
     Send(S),
     /// The request can commit only after its handler has given up.
     SendLate(S),
+    /// The log of the request's group is filled first.
+    SendAfterFill(S, Filler),
     /// The request of this earlier step arrives again, if it went to the current group.
     Duplicate(usize),
     Move(Move),
@@ -42,6 +47,8 @@ pub(super) enum Move {
     InstallOnEmpty,
     /// The receiver has the state that the group had after this step.
     InstallOnOlder(usize),
+    /// The receiver has just applied the entries of the last [`Step::Fill`], and has taken that snapshot itself.
+    InstallAfterFill,
 }
 
 /// The snapshot limit. One seed in five has none, so that a restart reapplies the whole log.
@@ -90,6 +97,9 @@ pub(super) fn draw<M: Model, W: Workload<M>>(
 
 /// Adds a last phase to `steps`: the log fills without any write, right after the state has moved. The snapshot that S0
 /// then takes must hold what the move has brought, so S0 restarts from it.
+///
+/// The phase is then repeated with a fill just before each move too. Nothing that a server keeps from one snapshot for the
+/// next may outlive the move between them.
 pub(super) fn add_fills<M: Model, W: Workload<M>>(
     steps: Vec<Step<W::Step>>,
     workload: &W,
@@ -106,6 +116,16 @@ pub(super) fn add_fills<M: Model, W: Workload<M>>(
     }
     plan.move_state((seed + 1) % MOVES);
     plan.steps.extend([Step::Fill(filler), Step::Move(Move::Restart)]);
+    plan.steps.extend(workload.audit().into_iter().map(Step::Send));
+
+    for step in workload.draw_migration(plan.random) {
+        plan.steps.extend([Step::SendAfterFill(step, filler), Step::Fill(filler)]);
+    }
+    plan.steps.push(Step::Fill(filler));
+    for _ in 0..MISSED {
+        plan.request(workload, Step::Send);
+    }
+    plan.steps.extend([Step::Move(Move::InstallAfterFill), Step::Fill(filler), Step::Move(Move::Restart)]);
     plan.steps.extend(workload.audit().into_iter().map(Step::Send));
     plan.steps
 }

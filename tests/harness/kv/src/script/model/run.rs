@@ -9,7 +9,7 @@ use harness_core::{Task, rule};
 use labkv::WrongLeader;
 use labrpc::Purpose;
 
-use super::moves::DiskImage;
+use super::moves::{DiskImage, Fill};
 use super::oracle::Oracle;
 use super::plan::{self, Step};
 use super::{FIRST_GROUP, Group, Model, Workload};
@@ -42,6 +42,8 @@ pub(super) struct Run<'a, M: Model, W> {
     pub(super) images: BTreeMap<(Group, usize), DiskImage>,
     /// The first of the large puts that have filled each group's log.
     pub(super) first_fillers: BTreeMap<Group, M::Request>,
+    /// Each group's last fill.
+    pub(super) fills: BTreeMap<Group, Fill>,
     /// For coverage: how the previous step has moved the state.
     pub(super) last_move: Option<String>,
     /// The request of each step.
@@ -63,6 +65,7 @@ pub fn run_service_model<M: Model, W: Workload<M>>(script: &mut ServiceScript, w
         parked: BTreeMap::new(),
         images: BTreeMap::new(),
         first_fillers: BTreeMap::new(),
+        fills: BTreeMap::new(),
         last_move: None,
         requests: BTreeMap::new(),
     };
@@ -81,12 +84,15 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
     fn execute(&mut self, number: usize, step: &Step<W::Step>) {
         let last_move = self.last_move.take();
         match step {
-            Step::Send(action) | Step::SendLate(action) => {
+            Step::Send(action) | Step::SendLate(action) | Step::SendAfterFill(action, _) => {
                 let Some((group, request)) = self.workload.request(action, self.group, self.oracle.state())
                 else {
                     return;
                 };
                 self.switch_to(group);
+                if let Step::SendAfterFill(_, filler) = step {
+                    self.fill_log(*filler, "other requests");
+                }
                 let is_late = matches!(step, Step::SendLate(_)) && self.oracle.unanswered() < UNANSWERED_MAX;
                 self.deliver(&request, is_late);
                 self.requests.insert((group, number), request);
