@@ -112,9 +112,10 @@ fn check_repeated(
 pub(super) fn client_swaps(test: Graded) {
     test.with_client_script(3, |script| {
         let client = script.new_client();
-        for step in 0..8 {
+        // The last two swaps would leave the value as it is, but must still find out what it is.
+        let changing = (0..8).map(|step| (format!("x{step}"), format!("x{}", step + 1)));
+        for (expected, new) in changing.chain(["same", ""].map(|value| (value.into(), value.into()))) {
             let leader = script.answer_from_one();
-            let (expected, new) = (format!("x{step}"), format!("x{}", step + 1));
             let held = if script.random().chance(0.5) { expected.clone() } else { "another".into() };
             let operation = format!("C{client} swap(\"k\", {expected:?}, {new:?})");
             let (tried, found) = script.swap(client, (&expected, &new), &held);

@@ -1,6 +1,6 @@
 //! The rules of stage 4F, one checkpoint each, in the order in which students encounter them.
 
-use harness::shard::{Decisions, GroupScript, X, Y, append, attempt_of, get, prepare_of};
+use harness::shard::{Decisions, GroupScript, X, Y, append, attempt_of, expect, get, prepare_of};
 use harness::{Graded, Rule, rule};
 use labshard::transactions::Decision::{Abort, Commit};
 use labshard::transactions::{DecideArgs, ResolveArgs, Vote};
@@ -14,6 +14,9 @@ const ABORTED: u64 = 0xc3;
 
 /// The client whose attempt is in doubt too, but only reads the shard.
 const READER: u64 = 0xc4;
+
+/// The client whose attempt only has a condition on the shard.
+const EXPECTING: u64 = 0xc6;
 
 /// Freeze does not wait for locks, and nothing changes the shard afterwards.
 pub(super) fn frozen_shard_rejects(test: Graded) {
@@ -38,10 +41,20 @@ pub(super) fn locks_move(test: Graded) {
     test.with_participant_script(None, |script| {
         let mut group = GroupScript::serving(script, &[1]);
         prepare(&group);
+        let expecting = attempt_of(EXPECTING, 1);
+        group.prepare(expecting, &[expect("expected1", "")], &[]);
         let content = group.give_away(1, 2);
         group.next_group();
         group.install(1, 2, &content);
-        check_prepared(&mut group, rule::TRANSACTIONS_MOVE, "the shard moved with an attempt in doubt");
+        let story = "the shard moved with an attempt in doubt";
+        group.check_reply(
+            &prepare_of(attempt_of(0xd5, 1), &[append("expected1", "x")]),
+            Vote::Locked(expecting),
+            rule::TRANSACTIONS_MOVE,
+            &format!("{expecting:?} had an `Expect` of \"expected1\"; {story}"),
+        );
+        group.resolve(expecting, 1, Commit);
+        check_prepared(&mut group, rule::TRANSACTIONS_MOVE, story);
     });
 }
 

@@ -63,6 +63,8 @@ struct FakeServers {
     refusals: usize,
     /// The value that every swap returns.
     held: String,
+    /// The value of a swap in progress that would change nothing. A client may send a get instead.
+    unchanged: Option<String>,
     tried: Vec<Tried>,
     /// The gets since the current operation began, with empty values.
     gets: Vec<Tried>,
@@ -170,7 +172,10 @@ impl ClientScript {
         self.fakes.lock().held = held.into();
         let operation = format!("C{client} swap(\"k\", {expected:?}, {new:?})");
         let (old, text) = (expected.to_owned(), new.to_owned());
-        self.run(client, "swap", &operation, Some(new), move |code| code.swap("k", &old, &text))
+        self.fakes.lock().unchanged = (expected == new).then(|| new.into());
+        let result = self.run(client, "swap", &operation, Some(new), move |code| code.swap("k", &old, &text));
+        self.fakes.lock().unchanged = None;
+        result
     }
 
     /// Runs a get through a client. Fails the run if it does not return.
@@ -356,6 +361,9 @@ fn start_server(world: &World, server: ServerId, fakes: &Arc<Mutex<FakeServers>>
         Handlers::new()
             .with(move |GetArgs { client, number, .. }| {
                 let mut fakes = reads.lock();
+                if let Some(value) = fakes.unchanged.clone() {
+                    return fakes.note(server, value, client, number).reply(fakes.held.clone());
+                }
                 let answer = fakes.next_answer(server);
                 fakes.gets.push(Tried { server, value: String::new(), client, number, answer });
                 answer.reply(String::new())
