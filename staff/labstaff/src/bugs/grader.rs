@@ -95,7 +95,7 @@ impl Grader<'_> {
         format!(
             "{subject:?} {is_named} {:?} {:?} {:?} {}",
             self.options,
-            self.exceptions.harmless.get(&subject.id()),
+            self.exceptions.expected_pass(&subject.id()),
             self.recorded.get(&subject.id()),
             overlay.hash()
         )
@@ -230,16 +230,16 @@ impl Grader<'_> {
         let binaries = builder.build(&tests)?;
         let detection =
             detection::quickly(bug, &binaries, &tests, first_test.map(String::as_str), seeds, false)?;
-        let is_listed = self.exceptions.harmless.contains_key(&bug.id);
+        let expected_pass = self.exceptions.expected_pass(&bug.id);
         let Some(Detection { first, .. }) = detection else {
-            if is_listed {
-                return Ok(Outcome::new(true, "harmless with this habit".into()));
-            }
-            return Ok(detection::outcome(bug, None, stages, seeds.last));
+            return Ok(match expected_pass {
+                Some(why) => Outcome::new(true, why.into()),
+                None => detection::outcome(bug, None, stages, seeds.last),
+            });
         };
         let outcome = Outcome::new(true, first.summary());
-        if is_listed {
-            return Ok(outcome.with_fault("NOT HARMLESS", &format!("  remove it from {EXCEPTIONS}\n")));
+        if expected_pass.is_some() {
+            return Ok(outcome.with_fault("LISTED AS PASSING", &format!("  remove it from {EXCEPTIONS}\n")));
         }
         Ok(match Measurement::of(bug, builder, &binaries, &first)? {
             Ok(measurement) => Outcome { measurement: Some(measurement), ..outcome },

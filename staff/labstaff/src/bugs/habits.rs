@@ -59,8 +59,23 @@ pub(crate) enum Habit {
 pub(super) struct Exceptions {
     /// With the habit, these are correct, and must pass.
     pub(super) harmless: BTreeMap<String, String>,
+    /// Known gaps: these still do harm with the habit, and pass.
+    pub(super) missed: BTreeMap<String, String>,
     /// With the habit, these do not compile.
     pub(super) inapplicable: BTreeMap<String, String>,
+}
+
+impl Exceptions {
+    /// What it means that this bug passes, if it is expected to.
+    pub(super) fn expected_pass(&self, id: &str) -> Option<&'static str> {
+        if self.harmless.contains_key(id) {
+            Some("harmless with this habit")
+        } else if self.missed.contains_key(id) {
+            Some("missed with this habit, which is a known gap")
+        } else {
+            None
+        }
+    }
 }
 
 impl Habit {
@@ -174,8 +189,8 @@ mod tests {
         let kit = Kit::find().unwrap();
         let collection = Collection::read(&Catalog::load().unwrap(), &kit).unwrap();
         for habit in [Habit::Timeouts, Habit::HashMaps] {
-            let Exceptions { harmless, inapplicable } = habit.exceptions(&kit).unwrap();
-            for id in harmless.keys().chain(inapplicable.keys()) {
+            let Exceptions { harmless, missed, inapplicable } = habit.exceptions(&kit).unwrap();
+            for id in harmless.keys().chain(missed.keys()).chain(inapplicable.keys()) {
                 assert_eq!(collection.bug(id).unwrap().id, *id);
             }
         }
