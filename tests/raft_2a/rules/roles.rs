@@ -94,7 +94,7 @@ pub(super) fn refused_candidate_adopts(script: &mut Script) {
 /// The denial first comes shortly before S0's timer is likely to expire. Then it comes before a call may time out.
 pub(super) fn denials_keep_timer(script: &mut Script) {
     const PROMPT: Duration = Duration::from_millis(5);
-    const IN_TIME: Duration = Duration::from_millis(120);
+    const IN_TIME: Duration = Duration::from_millis(180);
     script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
     let led = script.lead(1);
     script.hold_replies(1);
