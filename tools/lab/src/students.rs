@@ -2,6 +2,7 @@
 
 use std::sync::LazyLock;
 
+use labgrading::internal::FullCatalog;
 use labgrading::{Catalog, CatalogError, Lab, Owner};
 
 /// The kit's catalogue, which is parsed once.
@@ -10,15 +11,16 @@ use labgrading::{Catalog, CatalogError, Lab, Owner};
 ///
 /// Returns the first error in the catalogue. Call this first: the functions below panic if the catalogue is invalid.
 pub fn catalog() -> Result<&'static Catalog, CatalogError> {
-    static CATALOG: LazyLock<Result<Catalog, CatalogError>> = LazyLock::new(|| Catalog::read(CATALOG_TEXT));
-    CATALOG.as_ref().map_err(CatalogError::clone)
+    FULL.as_ref().map(|full| &full.catalog).map_err(CatalogError::clone)
 }
 
+static FULL: LazyLock<Result<FullCatalog, CatalogError>> = LazyLock::new(|| FullCatalog::read(CATALOG_TEXT));
+
 #[cfg(not(test))]
-pub(crate) const CATALOG_TEXT: &str = labgrading::internal::CATALOG_TEXT;
+const CATALOG_TEXT: &str = labgrading::internal::CATALOG_TEXT;
 
 #[cfg(test)]
-pub(crate) const CATALOG_TEXT: &str = include_str!("../tests/sample-catalog.toml");
+const CATALOG_TEXT: &str = include_str!("../tests/sample-catalog.toml");
 
 /// The catalogue of the unit tests, which must not depend on the course's.
 #[cfg(test)]
@@ -26,8 +28,13 @@ pub(crate) fn sample_catalog() -> Catalog {
     valid().clone()
 }
 
+/// Everything that the kit's catalogue says.
+pub(crate) fn full_catalog() -> &'static FullCatalog {
+    FULL.as_ref().unwrap_or_else(|mistake| panic!("{mistake}"))
+}
+
 fn valid() -> &'static Catalog {
-    catalog().unwrap_or_else(|mistake| panic!("{mistake}"))
+    &full_catalog().catalog
 }
 
 /// The labs of the kit.

@@ -3,6 +3,7 @@
 //! The file is compiled into the binary, so the two are always in sync.
 
 mod file;
+mod full;
 mod lab;
 mod policy;
 mod released;
@@ -14,10 +15,12 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::file::{CatalogError, owning_tasks};
+pub use self::file::CatalogError;
+pub use self::full::FullCatalog;
 pub use self::lab::Lab;
 use self::lab::lab_of;
 pub use self::policy::{Credit, Faults, Policy, Precautions};
+pub use self::released::{END_OF_CORE, standard_stages};
 pub use self::stage::{Requirement, Scope, Stage};
 
 /// All stages and their tests, in course order.
@@ -121,14 +124,14 @@ pub const TEXT: &str = include_str!(concat!(env!("OUT_DIR"), "/catalog.toml"));
 impl Faults {
     /// The setting of each test that has one in the kit's catalogue, by ID. Empty if [`Catalog::load`] fails.
     pub fn load() -> BTreeMap<String, Faults> {
-        file::faults(TEXT).unwrap_or_default()
+        FullCatalog::read(TEXT).map(|full| full.faults).unwrap_or_default()
     }
 }
 
 impl Precautions {
     /// The setting of each test in the kit's catalogue, by ID. Empty if [`Catalog::load`] fails.
     pub fn load() -> BTreeMap<String, Precautions> {
-        file::precautions(TEXT).unwrap_or_default()
+        FullCatalog::read(TEXT).map(|full| full.precautions).unwrap_or_default()
     }
 }
 
@@ -148,7 +151,7 @@ impl Catalog {
     ///
     /// Returns the first error in the text.
     pub fn read(text: &str) -> Result<Catalog, CatalogError> {
-        file::parse(text)
+        Ok(FullCatalog::read(text)?.catalog)
     }
 
     /// The stages that stay optional in a course that starts at `lab`, according to the catalogue file `text`.
@@ -158,7 +161,7 @@ impl Catalog {
     /// If the text does not have the format of a catalogue.
     #[doc(hidden)]
     pub fn read_extensions(text: &str, lab: &str) -> Result<Vec<String>, CatalogError> {
-        file::extensions(text, lab)
+        Ok(FullCatalog::read(text)?.extensions(lab))
     }
 
     /// The test with this id.

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
+use crate::catalog::{FullCatalog, TEXT};
 use crate::source::scan;
 use crate::{Catalog, Precautions, Requirement, Stage};
 
@@ -22,8 +23,8 @@ use crate::{Catalog, Precautions, Requirement, Stage};
 ///
 /// If called outside a build script.
 pub fn write_tests() {
-    let catalog = match Catalog::load() {
-        Ok(catalog) => catalog,
+    let FullCatalog { catalog, precautions, .. } = match FullCatalog::read(TEXT) {
+        Ok(full) => full,
         Err(mistake) => {
             println!("cargo::error={mistake}");
             return;
@@ -45,7 +46,6 @@ pub fn write_tests() {
     // Parsing the catalogue takes longer than many tests do, so the harness gets the labs from this variable.
     let labs = serde_json::to_string(&catalog.labs).expect("labs consist of strings");
     println!("cargo::rustc-env=CATALOG_LABS={labs}");
-    let precautions = Precautions::load();
     for stage in catalog.stages.iter().filter(|stage| stage.package == package) {
         println!("cargo::rustc-cfg=in_catalog={:?}", stage.binary);
         let sources = sources_of(tests, &stage.binary);

@@ -3,20 +3,13 @@
 //! It may differ from `Test::task`, after which the checkpoint can first pass. For example, "a re-elected leader resets its
 //! match indexes" holds while a leader replicates nothing, but tests the code of the task that adds replication.
 
-use std::collections::BTreeMap;
-use std::sync::LazyLock;
-
 use labgrading::Test;
-use labgrading::internal::owning_tasks;
 
-use crate::students::CATALOG_TEXT;
+use crate::students::full_catalog;
 
 /// The task whose code a test checks. `None` if it may need the whole stage.
 pub fn owning_task(test: &Test) -> Option<u32> {
-    // Every command has already refused an invalid catalogue.
-    static STATED: LazyLock<BTreeMap<String, u32>> =
-        LazyLock::new(|| owning_tasks(CATALOG_TEXT).unwrap_or_default());
-    STATED.get(&test.id).copied().or(test.task)
+    full_catalog().owning_task(test)
 }
 
 /// The task from which on a test's result says something about its own task's code.

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use toml::Spanned;
 
 use super::policy::{Faults, Precautions};
-use super::{Catalog, Lab, Policy, Requirement, Scope, Stage, Test, lab_of, released};
+use super::{Catalog, FullCatalog, Lab, Policy, Requirement, Scope, Stage, Test, lab_of, released};
 
 /// An error in the catalogue, and the line that contains it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,14 +50,6 @@ struct File {
     checkpoint_defaults: Defaults,
     lab: Option<Vec<LabEntry>>,
     stage: Vec<StageEntry>,
-}
-
-impl File {
-    fn read(text: &str) -> Result<File, CatalogError> {
-        toml::from_str(text).map_err(|error| {
-            CatalogError::at(text, error.span().unwrap_or_default(), error.message().to_owned())
-        })
-    }
 }
 
 #[derive(Clone, Copy)]
@@ -114,6 +106,7 @@ struct StageEntry {
     /// Earlier releases spelled this key `further`.
     #[serde(default, alias = "further")]
     optional: bool,
+    builds_on: Option<Vec<Spanned<String>>>,
     scope: Option<Scope>,
     requires: Option<Vec<Requirement>>,
     defaults: Defaults,
@@ -148,87 +141,82 @@ struct TestEntry {
 /// # Errors
 ///
 /// The first error: the text is not TOML; a field is missing, unknown or of the wrong type; a name is a duplicate or
-/// not a valid function name; a test has no seeds; or tasks and checkpoints do not match.
-pub(super) fn parse(text: &str) -> Result<Catalog, CatalogError> {
-    let file = File::read(text)?;
-    let labs = file.lab.map_or_else(|| Ok(released::labs()), |entries| labs(text, entries))?;
-    let mut catalog = Catalog { policy: file.policy, labs, stages: Vec::new(), tests: Vec::new() };
-    for StageEntry { id, defaults, checkpoints, tests, .. } in &file.stage {
-        let id = id.get_ref();
-        let checkpoints = checkpoints.iter().map(|entry| (entry, file.checkpoint_defaults, true));
-        let tests = tests.iter().map(|entry| (entry, *defaults, false));
-        for (entry, defaults, is_checkpoint) in checkpoints.chain(tests) {
-            let test = entry.with(defaults, id, is_checkpoint);
-            if let Some(mistake) = mistake_in(&test, &catalog) {
-                return Err(CatalogError::at(text, entry.name.span(), mistake));
-            }
-            catalog.tests.push(test);
+/// not a valid function name; a test has no seeds; tasks and checkpoints do not match; or a prerequisite is unknown.
+pub(super) fn parse(text: &str) -> Result<FullCatalog, CatalogError> {
+    let file: File = toml::from_str(text).map_err(|error| {
+        CatalogError::at(text, error.span().unwrap_or_default(), error.message().to_owned())
+    })?;
+    let mut extensions = BTreeMap::new();
+    for lab in file.lab.iter().flatten() {
+        if let Some(stages) = &lab.extensions {
+            extensions.insert(lab.id.clone(), stages.clone());
         }
     }
+    let labs = file.lab.map_or_else(|| Ok(released::labs()), |entries| labs(text, entries))?;
+    let mut full = FullCatalog {
+        catalog: Catalog { policy: file.policy, labs, stages: Vec::new(), tests: Vec::new() },
+        extensions,
+        prerequisites: prerequisites(text, &file.stage)?,
+        owning_tasks: BTreeMap::new(),
+        faults: BTreeMap::new(),
+        precautions: BTreeMap::new(),
+    };
     for stage in file.stage {
+        let precautions = stage.checkpoint_precautions.or(file.checkpoint_defaults.precautions);
+        for entry in &stage.checkpoints {
+            let defaults = Defaults { precautions, ..file.checkpoint_defaults };
+            entry.add_to(&mut full, text, defaults, stage.id.get_ref(), true)?;
+        }
+        for entry in &stage.tests {
+            entry.add_to(&mut full, text, stage.defaults, stage.id.get_ref(), false)?;
+        }
         stage.check_owning_tasks(text)?;
         let place = stage.id.span();
         let mistake = |mistake| CatalogError::at(text, place, mistake);
-        let stage = stage.of(&catalog.labs).map_err(mistake.clone())?;
-        if let Some(task) = task_without_test(&catalog, &stage.id) {
+        let stage = stage.of(&full.catalog.labs).map_err(mistake.clone())?;
+        if let Some(task) = task_without_test(&full.catalog, &stage.id) {
             return Err(mistake(format!("no test passes after task {task}")));
         }
-        catalog.stages.push(stage);
+        full.catalog.stages.push(stage);
     }
-    Ok(catalog)
+    Ok(full)
 }
 
-/// The `extensions` of a lab. They may name stages that a course has deleted.
-pub(super) fn extensions(text: &str, lab: &str) -> Result<Vec<String>, CatalogError> {
-    let entry = File::read(text)?.lab.into_iter().flatten().find(|entry| entry.id == lab);
-    Ok(entry.and_then(|entry| entry.extensions).unwrap_or_else(|| released::extensions(lab)))
-}
-
-/// The `faults` of the tests that state them, by ID.
-pub(super) fn faults(text: &str) -> Result<BTreeMap<String, Faults>, CatalogError> {
-    let mut settings = BTreeMap::new();
-    for stage in &File::read(text)?.stage {
-        for TestEntry { name, faults, .. } in stage.checkpoints.iter().chain(&stage.tests) {
-            settings
-                .extend(faults.map(|faults| (format!("{}::{}", stage.id.get_ref(), name.get_ref()), faults)));
+/// For each stage, all that it builds on. A course may have deleted one of the kit's own stages that another one names.
+fn prerequisites(
+    text: &str,
+    stages: &[StageEntry],
+) -> Result<BTreeMap<String, BTreeSet<String>>, CatalogError> {
+    let mut known: BTreeSet<&str> = released::standard_stages().collect();
+    known.extend(stages.iter().map(|stage| stage.id.get_ref().as_str()));
+    let mut direct: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for &id in &known {
+        direct.insert(id, known.iter().copied().filter(|other| released::builds_on(id, other)).collect());
+    }
+    for stage in stages {
+        let Some(names) = &stage.builds_on else { continue };
+        if let Some(name) = names.iter().find(|name| !known.contains(name.get_ref().as_str())) {
+            let mistake = format!("there is no stage \"{}\"", name.get_ref());
+            return Err(CatalogError::at(text, name.span(), mistake));
         }
+        direct.insert(stage.id.get_ref(), names.iter().map(|name| name.get_ref().as_str()).collect());
     }
-    Ok(settings)
-}
-
-/// The `belongs_to` of the tests that state it, by ID.
-///
-/// # Errors
-///
-/// If the text does not have the format of a catalogue.
-pub fn owning_tasks(text: &str) -> Result<BTreeMap<String, u32>, CatalogError> {
-    let mut tasks = BTreeMap::new();
-    for stage in &File::read(text)?.stage {
-        for entry in stage.checkpoints.iter().chain(&stage.tests) {
-            if let Some(task) = entry.belongs_to {
-                tasks.insert(format!("{}::{}", stage.id.get_ref(), entry.name.get_ref()), task);
+    let mut all = BTreeMap::new();
+    for StageEntry { id, .. } in stages {
+        let mut found = BTreeSet::new();
+        let mut pending = direct[id.get_ref().as_str()].clone();
+        while let Some(next) = pending.pop() {
+            if found.insert(next.to_owned()) {
+                pending.extend(&direct[next]);
             }
         }
-    }
-    Ok(tasks)
-}
-
-/// The setting of each test, by ID.
-pub(super) fn precautions(text: &str) -> Result<BTreeMap<String, Precautions>, CatalogError> {
-    let (file, mut settings) = (File::read(text)?, BTreeMap::new());
-    for stage in &file.stage {
-        let of_checkpoints = stage.checkpoint_precautions.or(file.checkpoint_defaults.precautions);
-        for (entries, default) in
-            [(&stage.checkpoints, of_checkpoints), (&stage.tests, stage.defaults.precautions)]
-        {
-            for TestEntry { name, precautions, .. } in entries {
-                let (stage, name) = (stage.id.get_ref(), name.get_ref());
-                let setting = precautions.or(default).unwrap_or_else(|| released::precautions(stage, name));
-                settings.insert(format!("{stage}::{name}"), setting);
-            }
+        if found.contains(id.get_ref()) {
+            let mistake = "this stage builds on itself; check `builds_on` here and in its prerequisites";
+            return Err(CatalogError::at(text, id.span(), mistake.into()));
         }
+        all.insert(id.get_ref().clone(), found);
     }
-    Ok(settings)
+    Ok(all)
 }
 
 /// Converts the file's lab entries. Each lab may build on an earlier one.
@@ -290,10 +278,18 @@ impl StageEntry {
 }
 
 impl TestEntry {
-    /// Builds the test, using `defaults` for any fields that the entry omits.
-    fn with(&self, defaults: Defaults, stage: &str, is_checkpoint: bool) -> Test {
-        Test {
-            id: format!("{stage}::{}", self.name.get_ref()),
+    /// Adds the test to a catalogue, using `defaults` for any fields that the entry omits.
+    fn add_to(
+        &self,
+        full: &mut FullCatalog,
+        text: &str,
+        defaults: Defaults,
+        stage: &str,
+        is_checkpoint: bool,
+    ) -> Result<(), CatalogError> {
+        let name = self.name.get_ref();
+        let test = Test {
+            id: format!("{stage}::{name}"),
             title: self.title.clone(),
             points: self.points.unwrap_or(defaults.points).0,
             seeds: self.seeds.unwrap_or(defaults.seeds),
@@ -301,7 +297,21 @@ impl TestEntry {
             step_limit: self.step_limit.unwrap_or(defaults.step_limit),
             is_checkpoint,
             task: self.task,
+        };
+        if let Some(mistake) = mistake_in(&test, &full.catalog) {
+            return Err(CatalogError::at(text, self.name.span(), mistake));
         }
+        if let Some(task) = self.belongs_to {
+            full.owning_tasks.insert(test.id.clone(), task);
+        }
+        if let Some(faults) = self.faults {
+            full.faults.insert(test.id.clone(), faults);
+        }
+        let precautions = self.precautions.or(defaults.precautions);
+        let precautions = precautions.unwrap_or_else(|| released::precautions(stage, name));
+        full.precautions.insert(test.id.clone(), precautions);
+        full.catalog.tests.push(test);
+        Ok(())
     }
 }
 
@@ -332,7 +342,11 @@ fn task_without_test(catalog: &Catalog, stage: &str) -> Option<u32> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Precautions, Scope, parse, precautions};
+    use super::{Catalog, CatalogError, FullCatalog, Precautions, Scope, released};
+
+    fn parse(text: &str) -> Result<Catalog, CatalogError> {
+        Catalog::read(text)
+    }
 
     const STAGE: &str = r#"checkpoint_defaults = { points = 1, seeds = 20, time_limit_s = 600, step_limit = 5_000 }
 
@@ -357,8 +371,9 @@ tests = [
             STAGE.replace("task = 1 }", &more) + "]"
         };
         let text = with("task = 1, belongs_to = 2");
-        assert_eq!(parse(&text).unwrap().test("2a::c").unwrap().task, Some(1));
-        assert_eq!(super::owning_tasks(&text).unwrap(), [("2a::c".into(), 2)].into());
+        let full = FullCatalog::read(&text).unwrap();
+        let test = full.catalog.test("2a::c").unwrap();
+        assert_eq!((test.task, full.owning_task(test)), (Some(1), Some(2)));
         for fields in ["task = 1, belongs_to = 3", "task = 3, belongs_to = 1"] {
             assert!(parse(&with(fields)).unwrap_err().message.contains("a checkpoint with `task = 3`"));
         }
@@ -447,8 +462,6 @@ tests = [
 
     #[test]
     fn released_catalogues_get_the_same_scopes_and_requirements() {
-        use super::released;
-
         for stage in crate::Catalog::load().unwrap().stages {
             if let Some(scope) = released::scope(&stage.id) {
                 assert_eq!(scope, stage.scope, "{}", stage.id);
@@ -463,12 +476,36 @@ tests = [
     fn a_lab_has_the_extensions_that_it_lists_or_those_of_released_kits() {
         let extensions = |id: &str, field: &str| {
             let lab = format!("[[lab]]\nid = \"{id}\"\ntitle = \"\"\ncrate = \"\"\nfiles = []\n{field}");
-            super::extensions(&format!("{STAGE}]\n{lab}"), id).unwrap().join(" ")
+            let raft = "[[lab]]\nid = \"2\"\ntitle = \"\"\ncrate = \"\"\nfiles = []\n";
+            Catalog::read_extensions(&format!("{STAGE}]\n{raft}{lab}"), id).unwrap().join(" ")
         };
         assert_eq!(extensions("9", "extensions = [\"9b\"]"), "9b");
         assert_eq!(extensions("9", ""), "");
         assert_eq!(extensions("4", "extensions = []"), "");
         assert_eq!(extensions("4", ""), "4d 4e 4f");
+    }
+
+    #[test]
+    fn a_stage_builds_on_what_it_names_or_else_as_in_released_kits() {
+        let needs = |stages: &[(&str, &str)]| {
+            let (defaults, stage) = STAGE.split_once("[[stage]]").unwrap();
+            let mut text = defaults.to_owned();
+            for (id, field) in stages {
+                text += &format!("[[stage]]{}]\n{field}\n", stage.replace("\"2a\"", &format!("\"{id}\"")));
+            }
+            let full = FullCatalog::read(&text).map_err(|error| error.message)?;
+            let all: Vec<String> = full.prerequisites[stages[0].0].iter().cloned().collect();
+            Ok::<_, String>(all.join(" "))
+        };
+        assert_eq!(needs(&[("3c", "")]).unwrap(), "2a 2b 2c 2d 2e 3a 3b");
+        assert_eq!(needs(&[("2y", ""), ("2x", "")]).unwrap(), "2a 2b 2c 2d 2x");
+        assert_eq!(needs(&[("2x", r#"builds_on = ["2b"]"#)]).unwrap(), "2a 2b");
+        assert_eq!(needs(&[("2x", "builds_on = []")]).unwrap(), "");
+        let chain = [("3x", r#"builds_on = ["2x"]"#), ("2x", r#"builds_on = ["2e"]"#)];
+        assert_eq!(needs(&chain).unwrap(), "2a 2b 2c 2d 2e 2x");
+        assert_eq!(needs(&[("2x", r#"builds_on = ["2w"]"#)]).unwrap_err(), "there is no stage \"2w\"");
+        let cycle = [("2x", ""), ("2d", r#"builds_on = ["2x"]"#)];
+        assert!(needs(&cycle).unwrap_err().contains("builds on itself"));
     }
 
     #[test]
@@ -516,7 +553,11 @@ tests = [
                 ]"#
             );
             Vec::from_iter(
-                precautions(&text).unwrap().into_values().map(|setting| setting == Precautions::Warn),
+                FullCatalog::read(&text)
+                    .unwrap()
+                    .precautions
+                    .into_values()
+                    .map(|setting| setting == Precautions::Warn),
             )
         };
         assert_eq!(settings(""), [true, false, false]);

@@ -4,6 +4,46 @@ use super::lab::Lab;
 use super::policy::Precautions;
 use super::stage::{Requirement, Scope};
 
+/// Each of the kit's own stages, with its default `builds_on`. Every stage is listed after those.
+const BUILDS_ON: [(&str, &[&str]); 17] = [
+    ("2a", &[]),
+    ("2b", &["2a"]),
+    ("2c", &["2b"]),
+    ("2d", &["2c"]),
+    ("2e", &["2d"]),
+    ("2f", &["2e"]),
+    ("3a", &["2c"]),
+    ("3b", &["2d", "3a"]),
+    ("3c", &["2e", "3b"]),
+    ("3d", &["3b"]),
+    ("3e", &["3d"]),
+    ("4a", &["3b"]),
+    ("4b", &["4a"]),
+    ("4c", &["4b"]),
+    ("4d", &["4c"]),
+    ("4e", &["4d"]),
+    ("4f", &["4e"]),
+];
+
+/// The last stage of the core: the stages that the standard course requires.
+pub const END_OF_CORE: &str = "3b";
+
+/// The IDs of the kit's own stages, each after those that it builds on.
+pub fn standard_stages() -> impl Iterator<Item = &'static str> {
+    BUILDS_ON.iter().map(|(id, _)| *id)
+}
+
+/// True if a stage that does not state its prerequisites builds on `earlier`, directly or not.
+///
+/// A stage that a course has added builds on those before it, except for the kit's optional ones.
+pub(super) fn builds_on(stage: &str, earlier: &str) -> bool {
+    let includes = |stage: &str| stage == earlier || builds_on(stage, earlier);
+    match BUILDS_ON.iter().find(|(id, _)| *id == stage) {
+        Some((_, direct)) => direct.iter().any(|id| includes(id)),
+        None => earlier < stage && (includes(END_OF_CORE) || standard_stages().all(|id| id != earlier)),
+    }
+}
+
 /// The default labs, for a catalogue that lists none.
 pub(super) fn labs() -> Vec<Lab> {
     let lab = |id: &str, title: &str, package: &str, modules: &[&str], builds_on: Option<&str>| Lab {

@@ -23,6 +23,7 @@ use lab::os::output::Output;
 use lab::students::{is_graded, up_to_lab};
 use lab::terminal::progress::Progress;
 use lab::{Error, terminal};
+use labgrading::internal::FullCatalog;
 use labgrading::{Catalog, Lab};
 use lablauncher::code::SOLUTION;
 use labrelease::student_kit::{self, CATALOG, COURSE_FILES, Requested, Untracked, version};
@@ -216,23 +217,24 @@ fn checked_files(
     if let Some(start) = start {
         files = starting_at(catalog, kit, start, files)?;
     }
-    let released = Catalog::read(&catalog_text(&files))?;
+    let full = FullCatalog::read(&catalog_text(&files))?;
+    let released = &full.catalog;
     let check_content = |files: &Files, as_it_is: bool| {
         let contents = Contents::of(files);
         let warning = answers::check(&detector, &contents, &requested, as_it_is)?;
-        test_functions::check_hidden(catalog, &released, &contents.files).map(|()| warning)
+        test_functions::check_hidden(catalog, released, &contents.files).map(|()| warning)
     };
     let refusal = |why| Error::Usage(format!("{why}\nnothing was written"));
     // The reference for the labs before `start` has been asked for.
     let mut own = files.clone();
     own.retain(|path, content| !is_graded(path) || skeletons.get(path) == Some(content));
     let mut warnings = check_content(&own, as_it_is).map_err(refusal)?;
-    test_functions::check(&released, &files).map_err(refusal)?;
-    if let Some(hidden) = listed::hidden_by(kit.root(), catalog, &released, &found)? {
+    test_functions::check(released, &files).map_err(refusal)?;
+    if let Some(hidden) = listed::hidden_by(kit.root(), catalog, released, &found)? {
         listed::check(&files, &requested, &hidden).map_err(refusal)?;
     }
-    warnings += &book::missing_tests(catalog, &released, &files);
-    book::adapt(&released, &mut files);
+    warnings += &book::missing_tests(catalog, released, &files);
+    book::adapt(released, &mut files);
     book::fall_back_to_english(&mut files, |page| is_translated(kit, page));
     let files = repository.install(files).map_err(refusal)?;
     // An update that was killed has already written some of the new files.
@@ -251,19 +253,20 @@ fn checked_files(
         .map(|(stage, gone, all)| format!("{stage}: {gone} of {all}"));
     terminal::put(list("These stages have `todo!`s that are gone:", gone));
     terminal::put(list("Students get these added functions:", tasks::helpers(&own)));
-    describe_course(catalog, &released, start);
+    describe_course(catalog, &full, start);
     eprint!("{warnings}");
     Ok(files)
 }
 
 /// Lists the hidden tests, and warns about stages that are needed but left out.
-fn describe_course(staffs: &Catalog, released: &Catalog, start: Option<&Lab>) {
+fn describe_course(staffs: &Catalog, full: &FullCatalog, start: Option<&Lab>) {
+    let released = &full.catalog;
     let hidden = Vec::from_iter(test_functions::hidden(staffs, released).iter().map(|test| test.id.as_str()));
     if !hidden.is_empty() {
         terminal::put(format_args!("These tests are hidden from students:\n  {}\n", hidden.join("\n  ")));
     }
     let given: Vec<&str> = start.into_iter().flat_map(dependencies).map(|lab| lab.id.as_str()).collect();
-    for warning in prerequisites::warnings(released, &given) {
+    for warning in prerequisites::warnings(full, &given) {
         eprintln!("warning: {warning}");
     }
 }
