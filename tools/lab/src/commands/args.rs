@@ -136,8 +136,8 @@ pub enum Command {
     /// Saving a change to the code being graded stops the tests and starts over. Only a build of the kit's own crates
     /// always finishes first. Ctrl-Z also stops the tests, and `fg` restarts them.
     Watch {
-        /// Stages (2a) or tests (2a::initial_election). Default: the test you are working on, then the checkpoints
-        /// that your edit may affect, then the long tests.
+        /// The stage (2a) or the test (2a::initial_election) to work on until it passes. Of several, the last stage
+        /// counts. Default: your earlier choice, or else the required stages.
         #[arg(value_name = "STAGE or ID")]
         names: Vec<String>,
     },

@@ -6,13 +6,14 @@ use labgrading::{Catalog, Evidence, HintLevels, Hints, Test};
 
 use crate::error::Error;
 use crate::kit::prerequisites::includes;
-use crate::kit::tasks::owning_task;
+use crate::kit::tasks::{owning_task, task_order};
 use crate::kit::{Code, Kit, answers, chapters, hints};
 use crate::run::compile_error;
 use crate::run::next_step::{
-    Version, Work, choose, failure, is_general, responsible_task, starts_task, teaches,
+    Position, RUN_THE_TESTS, Work, choose, failure, is_general, responsible_task, starts_task, task_of,
+    teaches,
 };
-use crate::run::saved_grades::{self, SavedGrade, SavedGrades, read_note, write_note};
+use crate::run::saved_grades::{SavedGrade, SavedGrades, read_note, write_note};
 use crate::students::up_to_lab;
 use crate::terminal::{self, fitted, put, wrapped};
 
@@ -49,8 +50,8 @@ struct Topic {
 
 /// Shows the hints already revealed for the test, task or stage `name` (or for the next step), plus one more.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, name: Option<&str>) -> Result<(), Error> {
-    let last = saved_grades::read(kit)?;
-    let request = request(catalog, kit, &last, name)?;
+    let work = Work::read(catalog, kit, &[Code::STUDENT])?;
+    let request = request(catalog, &work, name)?;
     let is_in_the_way = |lab: &str| match request {
         Some(Request::Obstacle(test)) => up_to_lab(test.lab()).iter().any(|needed| needed.id == lab),
         request => request.is_none(),
@@ -59,28 +60,36 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, name: Option<&str>) -> Result<()
         (Some(build), _) => put(fitted(&build.error.hint(), terminal::width())),
         (None, Some(request)) => {
             if let Request::Obstacle(test) | Request::Test(test) = request
-                && let Some(grade) = failure(&last, test)
-                && !Version::read(catalog, kit, &[Code::STUDENT])?.produced(test.lab(), grade)
+                && !work.is_graded(test)
+                && (failure(&work.latest, test).is_some()
+                    || (name.is_none() && work.place().is_some_and(|place| place.is_outdated)))
             {
                 put("This result may be outdated: it is not from your current code.\n");
             }
-            put(next(catalog, kit, &last, request, Interface::Command)?);
+            put(next(catalog, kit, &work.latest, request, Interface::Command)?);
         }
-        (None, None) => put("No test failed when it was last graded, so there are no more hints.\n"),
+        (None, None) if matches!(work.position(), Position::Finished) => {
+            put("No test failed when it was last graded, so there are no more hints.\n");
+        }
+        (None, None) => put(fitted(
+            &format!("{RUN_THE_TESTS}\nOr name a task: cargo lab hint 2b::task_3\n"),
+            terminal::width(),
+        )),
     }
     Ok(())
 }
 
-/// What the command is asked about. `None` if it has no `name`, and no step is left.
+/// What the command is asked about. `None` if it has no `name`, and no test is known to be next.
 pub(super) fn request<'a>(
     catalog: &'a Catalog,
-    kit: &Kit,
-    last: &SavedGrades,
+    work: &Work<'a>,
     name: Option<&str>,
 ) -> Result<Option<Request<'a>>, Error> {
     Ok(match name {
-        Some(name) => Some(find(catalog, last, &name.to_lowercase()).ok_or_else(|| catalog.unknown(name))?),
-        None => Work::read(catalog, kit, last, &[Code::STUDENT])?.position().test.map(Request::Obstacle),
+        Some(name) => {
+            Some(find(catalog, &work.latest, &name.to_lowercase()).ok_or_else(|| catalog.unknown(name))?)
+        }
+        None => work.place().map(|place| Request::Obstacle(place.test)),
     })
 }
 
@@ -141,9 +150,9 @@ pub(super) fn next(
         (None, None) if test.is_checkpoint => format!("{id} has no hints.\n"),
         (None, None) => format!("{id} needs the whole stage, and has no hints of its own.\n"),
     };
-    // After a regression, `t` is for the task being written.
-    if let (Some(task), Some(Topic { subject, .. })) = (owning_task(test), of_task(hints()?, test))
-        && (matches!(interface, Interface::Command) || !last.has_ever_passed(id))
+    let of_its_task = task_of(catalog, last, test);
+    if let (Some(task), Some(Topic { subject, .. })) =
+        (owning_task(of_its_task), of_task(hints()?, of_its_task))
     {
         rest += &match interface {
             Interface::Command => {
@@ -181,6 +190,12 @@ fn find<'a>(catalog: &'a Catalog, last: &SavedGrades, name: &str) -> Option<Requ
     (catalog.test(name).map(Request::Test))
         .or_else(|| catalog.tests.iter().find(is_of_task).map(Request::Task))
         .or_else(|| choose(catalog, last, of_stage()).map(Request::Obstacle))
+        .or_else(|| {
+            of_stage()
+                .filter(|test| last.is_open(&test.id))
+                .min_by_key(|test| task_order(test))
+                .map(Request::Obstacle)
+        })
         .or_else(|| of_stage().next().map(Request::Test))
 }
 

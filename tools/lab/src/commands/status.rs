@@ -6,7 +6,6 @@ use crate::error::Error;
 use crate::exit::PASSED;
 use crate::kit::{Code, Kit};
 use crate::run::next_step::Work;
-use crate::run::saved_grades;
 use crate::show;
 use crate::terminal::{self, Size, put};
 
@@ -21,12 +20,9 @@ pub fn status(catalog: &Catalog, kit: &Kit, codes: &[Code]) -> Result<u8, Error>
 }
 
 pub(super) fn text(catalog: &Catalog, kit: &Kit, codes: &[Code], size: Size) -> Result<String, Error> {
-    let last = saved_grades::read(kit)?;
-    let work = Work::read(catalog, kit, &last, codes)?;
-    let note =
-        if work.has_old_grades() { "Some of these results are older than your last edit.\n" } else { "" };
-    let next = format!("{note}{}", work.describe(""));
-    Ok(show::status(catalog, &last, work.position().test, |stage| work.author(stage), &next, size))
+    let work = Work::read(catalog, kit, codes)?;
+    let test = work.place().map(|place| place.test);
+    Ok(show::status(catalog, &work.latest, test, |stage| work.origin(stage), &work.describe(""), size))
 }
 
 /// The size to fit. A file or a pipe is unlimited, unless `COLUMNS` asks for a terminal's layout.

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use labgrading::text::decode;
-use labgrading::{Catalog, Lab, bytes_hash, files_under};
+use labgrading::{Catalog, Lab, Test, bytes_hash, files_under};
 use serde::{Deserialize, Serialize};
 
 use crate::build::{submission, syntax};
@@ -15,7 +15,7 @@ use crate::lint;
 use crate::os::archive::{gzip, tar};
 use crate::os::compiler_version;
 use crate::os::output::{self, Output};
-use crate::run::next_step::Work;
+use crate::run::next_step::Version;
 use crate::run::saved_grades::{self, SavedGrades};
 use crate::students::{self, SourceFile};
 use crate::terminal::{self, BAD, DULL, fitted, labelled, put, say};
@@ -85,8 +85,12 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
         compiler: compiler_version(kit.root()),
         files: sources.iter().map(file).collect(),
         stages: counting.map(|stage| Points::of(catalog, &last, &stage.id)).collect(),
-        is_up_to_date: Work::read(catalog, kit, &last, &[Code::STUDENT])
-            .is_ok_and(|work| !work.has_old_grades()),
+        is_up_to_date: Version::read(catalog, kit, &[Code::STUDENT]).is_ok_and(|version| {
+            let is_current = |test: &Test| {
+                last.tests.get(&test.id).is_none_or(|grade| version.produced(test.lab(), grade))
+            };
+            catalog.tests.iter().all(is_current)
+        }),
     };
     let list = serde_json::to_vec_pretty(&manifest).expect("a manifest consists of plain data");
     let mut files: BTreeMap<String, Vec<u8>> =

@@ -11,11 +11,12 @@ use super::parse::{parse_count, parse_seed};
 use crate::build::Binaries;
 use crate::error::Error;
 use crate::exit::{FAILED, PASSED};
+use crate::kit::choice::Choice;
 use crate::kit::{Code, Kit, ungraded};
 use crate::run::grade::{Grade, Grades, is_reportable};
-use crate::run::next_step::{Work, choose};
+use crate::run::next_step::{Version, Work, choose, write_shown};
 use crate::run::runner;
-use crate::run::saved_grades::{self, SavedGrades};
+use crate::run::saved_grades::{self, SavedGrade, SavedGrades};
 use crate::show::{Reports, libtest};
 use crate::terminal::{self, fitted, put, say};
 use crate::{build, show};
@@ -145,9 +146,11 @@ pub(super) fn grade_and_save(
         if matches!(format, Format::Text(_)) { binaries.with_quick_reports() } else { binaries.clone() };
     let mut grades =
         runner::all_with_early_failures(tests, &first_pass, seeds, max_parallel, tell, on_early_failure)?;
-    let mut latest = if code.is_students() { saved_grades::read(kit)? } else { SavedGrades::default() };
-    latest.add(catalog, &binaries, &grades);
-    let chosen = choose(catalog, &latest, tests.iter().copied());
+    let before = match code.is_students() {
+        true => Work::read(catalog, kit, &[code])?,
+        false => Work::new(catalog, Version::default(), SavedGrades::default()),
+    };
+    let chosen = test_to_report(catalog, tests, &before, saved_grades::of_run(&binaries, &grades));
     if let Format::Text(reports) = format {
         complete_reports(&mut grades, &binaries, chosen, reports, max_parallel)?;
     }
@@ -164,18 +167,66 @@ pub(super) fn grade_and_save(
     }
     grades.keep_traces(kit)?;
     if code.is_students() {
-        let (last, changes) = saved_grades::update(catalog, kit, &binaries, &grades)?;
-        let mut work = Work::read(catalog, kit, &last, &[code])?;
-        work.follow_report(kit, grades.reportable(chosen).and(chosen))?;
+        let results = saved_grades::of_run(&binaries, &grades);
+        let work = after_run(catalog, tests, before, results.clone());
+        saved_grades::store(kit, results)?;
+        remember(kit, &work)?;
         if matches!(format, Format::Text(_)) {
             let next = work.describe(code.suffix);
             let width = terminal::width();
-            put(format_args!("\n{}{}", show::changes(&changes, CHANGES_SHOWN, width), fitted(&next, width)));
+            put(format_args!(
+                "\n{}{}",
+                show::changes(&work.changes(), CHANGES_SHOWN, width),
+                fitted(&next, width)
+            ));
         }
     }
     // This comes last, so that it does not scroll out of view.
     ungraded::warn(kit);
     verdict(&grades)
+}
+
+/// The work after `tests` have got these results. If they were named, the stage of the first that is open is chosen.
+pub(super) fn after_run<'a>(
+    catalog: &Catalog,
+    tests: &[&Test],
+    mut work: Work<'a>,
+    results: Vec<(&Test, SavedGrade)>,
+) -> Work<'a> {
+    for (test, grade) in results {
+        work.add(test, grade);
+    }
+    let required = catalog.select(&[]).unwrap_or_default();
+    let is_named = !required.iter().map(|test| &test.id).eq(tests.iter().map(|test| &test.id));
+    if is_named && let Some(open) = tests.iter().find(|test| work.current.is_open(&test.id)) {
+        work.chosen = Choice::of_stage(open.stage());
+    }
+    work
+}
+
+/// Saves the choice and the next step for the other commands.
+pub(super) fn remember(kit: &Kit, work: &Work<'_>) -> Result<(), Error> {
+    // A kit may be read-only, and its grades still count.
+    if let Err(error) = work.choice().write(kit) {
+        say(format_args!("warning: your choice of stage is not saved: {error}"));
+    }
+    write_shown(kit, work.place().map(|place| place.test))
+}
+
+/// The test whose report comes first: that of the next step, or else the one that says most among `tests`.
+fn test_to_report<'a>(
+    catalog: &'a Catalog,
+    tests: &[&'a Test],
+    before: &Work<'a>,
+    results: Vec<(&Test, SavedGrade)>,
+) -> Option<&'a Test> {
+    let mut grades = before.current.clone();
+    for (test, grade) in &results {
+        grades.tests.insert(test.id.clone(), grade.clone());
+    }
+    let next = after_run(catalog, tests, before.clone(), results).place().map(|place| place.test);
+    let next = next.filter(|next| tests.iter().any(|test| test.id == next.id) && grades.is_open(&next.id));
+    next.or_else(|| choose(catalog, &grades, tests.iter().copied()))
 }
 
 /// Works out the full reports of the tests that will be shown. That can change their causes, and so which are shown.

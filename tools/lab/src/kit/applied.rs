@@ -1,4 +1,5 @@
-//! The record of what `cargo lab answer --apply` has put into the student's files.
+//! The files that `cargo lab answer --apply` has written, and the tests that exactly those files pass. Like the saved
+//! grades, this is a cache: without it, the tests run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -10,6 +11,7 @@ use crate::error::Error;
 use crate::kit::Kit;
 use crate::os::archive::Files;
 use crate::os::disk;
+use crate::students::{is_graded, is_of_lab};
 
 /// Where the record is. It is outside the target folder, so `cargo clean` keeps it.
 pub(crate) const RECORD: &str = ".raftlab/applied.json";
@@ -45,4 +47,10 @@ pub(crate) fn read_lab(kit: &Kit, lab: &Lab) -> Result<Files, Error> {
 
 pub(crate) fn hashes(files: &Files) -> Hashes {
     files.iter().map(|(path, content)| (path.clone(), text_hash(content))).collect()
+}
+
+/// A lab's graded files, of all those that a kit was `released` with.
+pub(crate) fn skeletons(released: &Files, lab: &Lab) -> Files {
+    let files = released.iter().filter(|(path, _)| is_of_lab(path, lab) && is_graded(path));
+    files.map(|(path, content)| (path.clone(), content.clone())).collect()
 }

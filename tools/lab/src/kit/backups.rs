@@ -14,7 +14,8 @@ pub(crate) const BACKUPS: &str = ".raftlab/backups";
 
 /// Hides `.raftlab` from Git, even if the kit's own `.gitignore` has been edited. It is outside the backups, so copying
 /// one back cannot replace that file.
-const IGNORE: &str = ".raftlab/.gitignore";
+pub(super) const IGNORE: &str = ".raftlab/.gitignore";
+pub(super) const IGNORE_ALL: &[u8] = b"*\n";
 
 /// Applies `changes` to the kit at `root`, and in the same transaction copies the `edited` files into a new folder.
 /// Returns that folder, unless there were no such files.
@@ -35,7 +36,7 @@ pub(crate) fn apply(root: &Path, changes: &[Change<'_>], edited: &[&str]) -> Res
     let copies = copies.iter().map(|(path, content)| (path.as_str(), Some(content.as_slice())));
     let mut all: Vec<Change<'_>> = copies.chain(changes.iter().copied()).collect();
     if all.iter().any(|(path, _)| path.starts_with(".raftlab/")) && !root.join(IGNORE).exists() {
-        all.insert(0, (IGNORE, Some(b"*\n")));
+        all.insert(0, (IGNORE, Some(IGNORE_ALL)));
     }
     transaction::apply(root, &all)?;
     Ok((!edited.is_empty()).then(|| root.join(folder)))

@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 
 use serde::{Deserialize, Serialize};
 
+use crate::kit::Kit;
 use crate::os::archive::Files;
 
 /// The file that identifies a student kit. Kits from the first two releases lack it.
@@ -35,6 +36,10 @@ impl Identity {
     /// The identity of the kit with these files, if it has one.
     pub fn of(files: &Files) -> Option<Identity> {
         Identity::parse(files.get(IDENTITY)?)
+    }
+
+    pub(crate) fn read(kit: &Kit) -> Option<Identity> {
+        Identity::parse(&std::fs::read(kit.root().join(IDENTITY)).ok()?)
     }
 
     pub(crate) fn parse(content: &[u8]) -> Option<Identity> {

@@ -5,6 +5,7 @@ pub(crate) mod applied;
 pub(crate) mod backups;
 pub(crate) mod chapters;
 pub(crate) mod checksums;
+pub(crate) mod choice;
 #[doc(hidden)]
 pub mod executables;
 pub mod identity;

@@ -1,8 +1,6 @@
-//! The latest grade of each test, and which tests have ever passed, saved between commands.
+//! The latest grade of each test, saved between commands.
 //!
-//! The file is in cargo's target folder, so `cargo clean` removes it. `answer --apply` and `--undo` must replace the
-//! progress in one transaction with the student's files, but the target folder may be on another disk. So they begin a
-//! new epoch, whose starting point is inside the kit. The target folder's grades count only if they are of that epoch.
+//! This is only a cache, in cargo's target folder. Each grade has the hash of the files that got it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -14,43 +12,26 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
-use crate::kit::tasks::{can_pass_early, due_task};
-use crate::kit::todos::{self, Todo};
-use crate::kit::{Code, Kit};
-use crate::os::{disk, nonce};
+use crate::kit::Kit;
+use crate::kit::identity::Identity;
+use crate::kit::todos::Todo;
+use crate::os::disk;
 use crate::run::binaries::Binaries;
 use crate::run::grade::{Grade, Grades};
-use crate::students;
 
-/// The latest grades of the student's code.
+/// Grades of the student's code.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct SavedGrades {
     /// Keyed by test ID.
     pub(crate) tests: BTreeMap<String, SavedGrade>,
-    /// The tests that have passed since their task was started, or whose code an applied answer has supplied.
+    /// The version of the kit whose tests gave them.
     #[serde(default)]
-    ever_passed: BTreeSet<String>,
-    /// Empty until an answer is applied.
-    #[serde(default)]
-    pub(crate) epoch: String,
-    /// The stage that was completed last. Missing in files written by older kits.
-    #[serde(default)]
-    completion: Option<Completion>,
+    pub(crate) kit_version: Option<String>,
 }
 
-/// The moment at which a stage's last open test passed.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-struct Completion {
-    stage: String,
-    /// The earlier stages that the same run completed.
-    #[serde(default)]
-    earlier: Vec<String>,
-    /// The hash of the student's files in all labs.
-    source: String,
-}
-
-/// The latest grade of one test.
+/// The latest grade of one test. Older kits did not write all fields.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub(crate) struct SavedGrade {
     /// The hash of the student's files when they were graded.
     pub(crate) source: String,
@@ -62,26 +43,22 @@ pub(crate) struct SavedGrade {
     pub(crate) cause: String,
     /// True if the cause is a source line.
     pub(crate) is_line: bool,
-    /// The kind of evidence in the report. Missing in files written by older kits.
-    #[serde(default)]
     pub(crate) evidence: Option<Evidence>,
     /// The seed that failed, if one did.
     pub(crate) seed: Option<u64>,
-    /// The number of seeds that passed. Missing in files written by older kits.
-    #[serde(default)]
+    /// The number of seeds that passed.
     pub(crate) passed: u64,
-    /// The ID of the violated rule. Missing for a course's own rule, and in files written by older kits.
-    #[serde(default)]
+    /// The ID of the violated rule. Missing for a course's own rule.
     pub(crate) rule: Option<String>,
-    /// What hints can say about the failure. Missing in files written by older kits.
-    #[serde(default)]
+    /// What hints can say about the failure.
     pub(crate) leads: Leads,
-    /// True if the test failed without running. Missing in files written by older kits.
-    #[serde(default)]
+    /// True if the test failed without running.
     pub(crate) is_skipped: bool,
-    /// For a test that reached a `todo!`, the rest of its report. Missing in files written by older kits.
-    #[serde(default)]
+    /// For a test that reached a `todo!`, the rest of its report.
     pub(crate) notes: Vec<String>,
+    /// True for a test that an applied answer is known to pass. It has not run, and gives no points.
+    #[serde(skip)]
+    pub(crate) is_assumed: bool,
 }
 
 impl SavedGrade {
@@ -93,6 +70,12 @@ impl SavedGrade {
     /// True if the test applies to the servers, and did not pass.
     pub(crate) fn is_open(&self) -> bool {
         self.class.is_some_and(|class| class != Class::NotJudged)
+    }
+
+    /// True if `test` passed, but on fewer seeds than its default.
+    pub(crate) fn is_short(&self, test: &Test) -> bool {
+        // Older kits did not count the seeds.
+        self.class.is_none() && (1..test.seeds).contains(&self.passed)
     }
 
     pub(crate) fn of(grade: &Grade, source: &str) -> SavedGrade {
@@ -111,6 +94,7 @@ impl SavedGrade {
             leads: report.map(|report| report.leads.clone()).unwrap_or_default(),
             is_skipped: grade.run.is_skipped,
             notes: report.filter(|_| is_unwritten).map(after_summary).unwrap_or_default(),
+            is_assumed: false,
         }
     }
 }
@@ -136,135 +120,32 @@ fn after_summary(report: &Report) -> Vec<String> {
         .collect()
 }
 
-/// The hash of the student's files in all labs.
-fn all_sources(kit: &Kit) -> Result<String, Error> {
-    kit.source_of(Code::STUDENT, students::labs())
-}
-
 impl SavedGrades {
-    /// Replaces the grades of these tests. Labs that were not built keep their old grades.
-    pub(crate) fn add(&mut self, catalog: &Catalog, binaries: &Binaries, grades: &Grades) {
-        for (test, grade) in of_built_labs(binaries, grades) {
-            self.insert(catalog, test, grade);
-        }
-    }
-
-    /// Replaces a test's grade.
-    pub(crate) fn insert(&mut self, catalog: &Catalog, test: &Test, grade: SavedGrade) {
-        if grade.unwritten().is_some_and(|todo| todo.is_of(test.stage())) {
-            // A student who restores the stage's skeleton starts over.
-            self.ever_passed.remove(&test.id);
-        } else if !grade.is_open() && (!can_pass_early(test) || self.is_task_started(catalog, test)) {
-            self.note_as_written(&test.id);
-        }
-        // A short run does not undo a longer one of the same code.
-        let passed = match self.tests.get(&test.id) {
-            Some(last) if last.source == grade.source && !last.is_open() && !grade.is_open() => {
-                last.passed.max(grade.passed)
-            }
-            _ => grade.passed,
+    /// Replaces a test's grade, unless a short run of the same code has passed, which shows less.
+    pub(crate) fn insert(&mut self, test: &Test, grade: SavedGrade) {
+        let shows_more = |last: &SavedGrade| {
+            last.source == grade.source
+                && grade.class.is_none()
+                && if last.class.is_none() { last.passed > grade.passed } else { grade.is_short(test) }
         };
-        self.tests.insert(test.id.clone(), SavedGrade { passed, ..grade });
-    }
-
-    /// Records that a test's code is written, so that its next failure is a regression. This gives no points.
-    pub(crate) fn note_as_written(&mut self, id: &str) {
-        self.ever_passed.insert(id.into());
-    }
-
-    /// Forgets all about a test, so that its next failure is not a regression.
-    pub(crate) fn forget(&mut self, id: &str) {
-        self.tests.remove(id);
-        self.ever_passed.remove(id);
-    }
-
-    /// The same progress, as the content of [`EPOCH_START`].
-    pub(crate) fn in_new_epoch(self) -> SavedGrades {
-        SavedGrades { epoch: nonce(), ..self }
-    }
-
-    /// True for a checkpoint whose task has not been started, as far as the grades can tell.
-    pub(crate) fn is_of_new_task(&self, catalog: &Catalog, test: &Test) -> bool {
-        test.is_checkpoint && !self.is_task_started(catalog, test)
-    }
-
-    /// True if the task for which `test` is due has been started: a checkpoint that needs it has passed, now or earlier.
-    pub(crate) fn is_task_started(&self, catalog: &Catalog, test: &Test) -> bool {
-        let task = due_task(test);
-        catalog.tests_of(test.stage()).any(|other| {
-            other.is_checkpoint
-                && other.task == task
-                && !can_pass_early(other)
-                && self.has_ever_passed(&other.id)
-        })
-    }
-
-    /// True if the test has passed on some version of the code, or does not apply to the servers.
-    pub(crate) fn has_ever_passed(&self, id: &str) -> bool {
-        !self.is_open(id) || self.ever_passed.contains(id)
-    }
-
-    /// True if the test did not pass when it was last graded, but has passed on earlier code.
-    pub(crate) fn is_regression(&self, id: &str) -> bool {
-        self.tests.get(id).is_some_and(SavedGrade::is_open) && self.ever_passed.contains(id)
-    }
-
-    /// True if the student has work to do for a test. Unlike [`SavedGrades::is_open`], false for an ungraded answer.
-    pub(crate) fn needs_work(&self, id: &str) -> bool {
-        !self.has_ever_passed(id) || self.is_regression(id)
-    }
-
-    /// True if each of the stage's tests has passed at some time.
-    pub(crate) fn is_written(&self, catalog: &Catalog, stage: &Stage) -> bool {
-        catalog.tests_of(&stage.id).all(|test| self.has_ever_passed(&test.id))
-    }
-
-    /// True if one of the stage's tests has been graded, or has its code from an answer.
-    pub(crate) fn is_begun(&self, stage: &str) -> bool {
-        let start = format!("{stage}::");
-        self.tests.keys().chain(&self.ever_passed).any(|id| id.starts_with(&start))
-    }
-
-    /// The IDs of the stages that were completed last, unless the student has edited a file since.
-    pub(crate) fn just_completed(&self, kit: &Kit) -> Result<Vec<&String>, Error> {
-        match &self.completion {
-            Some(Completion { stage, earlier, source }) if *source == all_sources(kit)? => {
-                Ok(earlier.iter().chain([stage]).collect())
-            }
-            _ => Ok(Vec::new()),
+        if !self.tests.get(&test.id).is_some_and(shows_more) {
+            self.tests.insert(test.id.clone(), grade);
         }
     }
 
-    /// The IDs of the stages that pass now, but did not `before`, or only on too few seeds.
-    fn newly_complete(&self, catalog: &Catalog, before: &SavedGrades) -> Vec<String> {
-        let mut stages = Vec::new();
-        for Stage { id, .. } in &catalog.stages {
-            let is_open = catalog.tests_of(id).any(|test| self.is_open(&test.id));
-            let has_gained_seeds = before.lacks_seeds(catalog, id) && !self.lacks_seeds(catalog, id);
-            let needed_work = catalog.tests_of(id).any(|test| before.needs_work(&test.id));
-            if !is_open && (needed_work || has_gained_seeds) {
-                stages.push(id.clone());
-            }
-        }
-        stages
-    }
-
-    /// True if one of a stage's tests has passed, but on fewer seeds than its default.
-    pub(crate) fn lacks_seeds(&self, catalog: &Catalog, stage: &str) -> bool {
-        catalog.tests_of(stage).any(|test| {
-            // Older kits did not count the seeds.
-            self.has_passed(&test.id) && (1..test.seeds).contains(&self.tests[&test.id].passed)
-        })
-    }
-
-    /// True if the test passed when it was last graded.
+    /// True if the test has its points.
     pub(crate) fn has_passed(&self, id: &str) -> bool {
-        self.tests.get(id).is_some_and(|last| last.class.is_none())
+        self.tests.get(id).is_some_and(|last| last.class.is_none() && !last.is_assumed)
     }
 
-    /// True if the test applies to the servers and has not passed.
+    /// True if the test has no grade, or applies to the servers and has not passed.
     pub(crate) fn is_open(&self, id: &str) -> bool {
         self.tests.get(id).is_none_or(SavedGrade::is_open)
+    }
+
+    /// True if none of a stage's tests is open.
+    pub(crate) fn is_done(&self, catalog: &Catalog, stage: &str) -> bool {
+        catalog.tests_of(stage).all(|test| !self.is_open(&test.id))
     }
 
     /// False if the test could not check the servers.
@@ -272,9 +153,9 @@ impl SavedGrades {
         self.tests.get(id).is_none_or(|last| last.class != Some(Class::NotJudged))
     }
 
-    /// True if the stage counts: it is required, or it has been begun.
+    /// True if the stage counts: it is required, or it has been graded.
     pub(crate) fn counts(&self, stage: &Stage) -> bool {
-        !stage.is_further || self.is_begun(&stage.id)
+        !stage.is_further || self.of_stage(&stage.id).next().is_some()
     }
 
     /// The grades of a stage's tests.
@@ -284,7 +165,7 @@ impl SavedGrades {
     }
 }
 
-/// The tests whose results have changed since the last run.
+/// How new grades differ from the latest ones. This is news, and decides nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Changes {
     /// The newly passing tests.
@@ -293,84 +174,62 @@ pub(crate) struct Changes {
     pub(crate) red: Vec<String>,
     /// The first test that stopped at a `todo!` which has since been implemented, and now stops at another.
     pub(crate) further: Option<String>,
+    /// The stages with a test that newly passes, or passes on more seeds.
+    pub(crate) improved: BTreeSet<String>,
 }
 
 impl Changes {
     /// Compares one more grade with the earlier one. `todos` are those in the current files.
-    pub(crate) fn add(&mut self, before: &SavedGrades, id: &str, grade: &SavedGrade, todos: &[Todo]) {
-        match before.has_passed(id) {
-            false if grade.class.is_none() => self.green.push(id.into()),
-            true if grade.is_open() => self.red.push(id.into()),
-            _ => {}
+    pub(crate) fn add(&mut self, before: &SavedGrades, test: &Test, grade: &SavedGrade, todos: &[Todo]) {
+        let old = before.tests.get(&test.id);
+        let was_open = before.is_open(&test.id);
+        if grade.class.is_none() && was_open {
+            self.green.push(test.id.clone());
+        } else if grade.is_open() && !was_open {
+            self.red.push(test.id.clone());
         }
-        if let Some((old, new)) = before.tests.get(id).and_then(SavedGrade::unwritten).zip(grade.unwritten())
+        if !grade.is_open() && (was_open || old.is_some_and(|old| old.is_short(test))) {
+            self.improved.insert(test.stage().into());
+        }
+        if let Some((old, new)) = old.and_then(SavedGrade::unwritten).zip(grade.unwritten())
             && old.task != new.task
             && todos.iter().all(|todo| todo.text != old.task)
         {
-            self.further.get_or_insert_with(|| id.into());
+            self.further.get_or_insert_with(|| test.id.clone());
         }
     }
 }
 
 /// Reads the latest grades; empty if nothing has been graded yet.
 pub(crate) fn read(kit: &Kit) -> Result<SavedGrades, Error> {
-    let stored: serde_json::Value = read_note(kit, GRADES)?;
-    let mut saved = SavedGrades::deserialize(&stored).unwrap_or_default();
-    if stored.get("ever_passed").is_none() {
-        // Older kits kept this in flags of each grade.
-        for (id, grade) in &saved.tests {
-            let flags = &stored["tests"][id];
-            if flags["is_regression"] == true || (!grade.is_open() && flags["is_early"] != true) {
-                saved.ever_passed.insert(id.clone());
-            }
+    let mut saved: SavedGrades = read_note(kit, GRADES)?;
+    let kit_version = Identity::read(kit).and_then(|identity| identity.version);
+    if saved.kit_version != kit_version {
+        // The tests may have changed, so no grade is current.
+        for grade in saved.tests.values_mut() {
+            grade.source.clear();
         }
     }
-    let start: Option<SavedGrades> = disk::read_state(&kit.root().join(EPOCH_START))?;
-    Ok(start.filter(|start| start.epoch != saved.epoch).unwrap_or(saved))
+    Ok(SavedGrades { kit_version, ..saved })
 }
 
-/// Saves new grades. Returns all the latest grades, and the changes. Labs that were not built keep their old grades.
-pub(crate) fn update(
-    catalog: &Catalog,
-    kit: &Kit,
-    binaries: &Binaries,
-    grades: &Grades,
-) -> Result<(SavedGrades, Changes), Error> {
-    store(catalog, kit, of_built_labs(binaries, grades))
-}
-
-/// Like [`update`], for grades in the form in which they are saved.
-pub(crate) fn store(
-    catalog: &Catalog,
-    kit: &Kit,
-    grades: Vec<(&Test, SavedGrade)>,
-) -> Result<(SavedGrades, Changes), Error> {
-    let before = read(kit)?;
-    let todos = todos::remaining(kit)?;
-    let mut changes = Changes::default();
-    let mut status = before.clone();
-    for (test, grade) in grades {
-        changes.add(&before, &test.id, &grade, &todos);
-        status.insert(catalog, test, grade);
-    }
-    let mut earlier = status.newly_complete(catalog, &before);
-    if let Some(stage) = earlier.pop() {
-        status.completion = Some(Completion { stage, earlier, source: all_sources(kit)? });
-    }
-    write_note(kit, GRADES, &status)?;
-    Ok((status, changes))
-}
-
-fn of_built_labs<'a>(binaries: &Binaries, grades: &'a Grades) -> Vec<(&'a Test, SavedGrade)> {
+/// Grades in the form in which they are saved. Labs that were not built have none.
+pub(crate) fn of_run<'a>(binaries: &Binaries, grades: &'a Grades) -> Vec<(&'a Test, SavedGrade)> {
     let built = grades.0.iter().filter(|grade| !binaries.unbuilt.contains_key(grade.test.lab()));
     built.map(|grade| (&grade.test, SavedGrade::of(grade, binaries.source(&grade.test)))).collect()
 }
 
+/// Adds to the saved grades.
+pub(crate) fn store(kit: &Kit, grades: Vec<(&Test, SavedGrade)>) -> Result<(), Error> {
+    let mut saved = read(kit)?;
+    for (test, grade) in grades {
+        saved.insert(test, grade);
+    }
+    write_note(kit, GRADES, &saved)
+}
+
 /// The file that stores the latest grades.
 const GRADES: &str = "status.json";
-
-/// The file in the kit that has the progress at the start of the current epoch.
-pub(crate) const EPOCH_START: &str = ".raftlab/progress.json";
 
 /// Reads one of the command's state files. A file that is missing, corrupt or from an older kit is treated as empty.
 pub(crate) fn read_note<T: DeserializeOwned + Default>(kit: &Kit, name: &str) -> Result<T, Error> {
@@ -398,36 +257,32 @@ fn folder(target: &Path) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::kit::identity::IDENTITY;
+    use crate::students::sample_catalog;
 
     #[test]
-    fn the_flags_of_released_grades_say_which_tests_have_ever_passed() {
+    fn released_grades_load_and_an_update_makes_them_outdated() {
         let folder = tempfile::tempdir().unwrap();
         let kit = Kit::at(folder.path().into(), folder.path().join("target"));
-        let grade = |class: Option<&str>, flag: &str| serde_json::json!({"source": "", "class": class, "summary": "", "cause": "", "is_line": false, flag: true});
-        let released = serde_json::json!({"tests": {
-            "2a::passed": grade(None, "is_first_version"),
-            "2a::early": grade(None, "is_early"),
-            "2a::failed": grade(Some("safety"), "is_first_version"),
-            "2a::regressed": grade(Some("safety"), "is_regression"),
-        }});
+        let released = serde_json::json!({
+            "tests": {"2a::failed": {"source": "f00", "class": "safety", "summary": "", "cause": "", "is_regression": true}},
+            "ever_passed": ["2a::failed"], "epoch": "1", "completion": {"stage": "2a", "source": ""},
+        });
         write_note(&kit, GRADES, &released).unwrap();
-        let saved = read(&kit).unwrap();
-        assert_eq!(saved.tests.len(), 4);
-        assert_eq!(saved.ever_passed, ["2a::passed".into(), "2a::regressed".into()].into());
+        let grade = || read(&kit).unwrap().tests.remove("2a::failed").unwrap();
+        assert_eq!((grade().class, &*grade().source), (Some(Class::Safety), "f00"));
+        disk::write(&kit.root().join(IDENTITY), r#"{"course": "standard", "version": "2027"}"#).unwrap();
+        assert_eq!((grade().class, &*grade().source), (Some(Class::Safety), ""));
     }
 
     #[test]
-    fn only_the_stage_whose_last_test_has_just_passed_is_newly_complete() {
-        let catalog = students::sample_catalog();
-        let passing = |stages: &[&str]| {
-            let tests = catalog.tests.iter().filter(|test| stages.contains(&test.stage()));
-            let tests = tests.map(|test| (test.id.clone(), SavedGrade::default())).collect();
-            SavedGrades { tests, ..SavedGrades::default() }
-        };
-        let complete = |before, now| passing(now).newly_complete(&catalog, &passing(before)).join(" ");
-        assert_eq!(complete(&["2a", "2b"], &["2a", "2b", "3a"]), "3a");
-        assert_eq!(complete(&["2a", "3a"], &["2a", "2b", "3a"]), "2b");
-        assert_eq!(complete(&["2a", "2b"], &["2a", "2b"]), "");
-        assert_eq!(complete(&["2a"], &["2a", "2b", "2c"]), "2b 2c");
+    fn a_short_run_does_not_hide_a_failure_of_the_same_code() {
+        let test = &sample_catalog().tests[0];
+        let mut saved = SavedGrades::default();
+        saved.insert(test, SavedGrade::violating("ONE_VOTE", Evidence::Act));
+        for (passed, is_open) in [(1, true), (test.seeds, false)] {
+            saved.insert(test, SavedGrade { passed, ..SavedGrade::default() });
+            assert_eq!(saved.is_open(&test.id), is_open);
+        }
     }
 }

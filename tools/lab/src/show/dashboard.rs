@@ -8,7 +8,6 @@ use labgrading::{Catalog, Class, Stage, Test};
 use super::grades::some;
 use super::watch::{WatchBody, WatchScreen};
 use crate::kit::tasks::owning_task;
-use crate::run::next_step::task_in_progress;
 use crate::run::saved_grades::SavedGrades;
 use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, clipped, fitted, painted, wrapped};
 
@@ -24,8 +23,6 @@ pub(crate) fn pane_height(size: Size) -> usize {
 
 pub(crate) struct Dashboard<'a> {
     pub(crate) catalog: &'a Catalog,
-    /// The grades of all versions, which tell what has been written.
-    pub(crate) saved: &'a SavedGrades,
     /// The stage whose progress is shown.
     pub(crate) stage: &'a Stage,
     pub(crate) screen: &'a WatchScreen<'a>,
@@ -58,7 +55,7 @@ impl Dashboard<'_> {
         let (style, status) = self.status();
         let top = [
             painted(STRONG, fit(&self.heading())),
-            rule(BAD, self.screen.regression(), self.scroll, "above", "up arrow"),
+            rule(BAD, self.screen.also_failing.clone(), self.scroll, "above", "up arrow"),
         ];
         let bottom = [
             rule(DULL, self.screen.waiting(), below, "below", "down arrow, Space"),
@@ -70,21 +67,16 @@ impl Dashboard<'_> {
 
     /// Such as `2A leader election   task 2 of 4 [#>..]   3/30 tests   3/42 points`.
     fn heading(&self) -> String {
-        let (stage, grades) = (self.stage, &self.screen.grades);
-        let all =
-            Vec::from_iter(self.catalog.tests_of(&stage.id).filter(|test| self.saved.is_judged(&test.id)));
+        let stage = self.stage;
+        let grades = &self.screen.expected;
+        let all = Vec::from_iter(self.catalog.tests_of(&stage.id).filter(|test| grades.is_judged(&test.id)));
         let passed = Vec::from_iter(all.iter().copied().filter(|test| grades.has_passed(&test.id)));
-        let shown = self.screen.task.filter(|test| test.stage() == stage.id);
-        let current =
-            shown.or_else(|| task_in_progress(self.catalog, self.saved, &stage.id)).and_then(owning_task);
+        let current = self.screen.task.filter(|test| test.stage() == stage.id).and_then(owning_task);
         let mark = |task| {
-            let tests = || all.iter().filter(|test| owning_task(test) == Some(task));
-            let is_done = |test: &&Test| test.task > Some(task) || self.saved.has_ever_passed(&test.id);
+            let mut tests = all.iter().filter(|test| test.is_checkpoint && owning_task(test) == Some(task));
             if current == Some(task) {
                 '>'
-            } else if tests().any(|test| grades.is_regression(&test.id)) {
-                '!'
-            } else if tests().all(is_done) {
+            } else if tests.all(|test| test.task > Some(task) || !grades.is_open(&test.id)) {
                 '#'
             } else {
                 '.'
@@ -97,24 +89,24 @@ impl Dashboard<'_> {
         let [scored, possible] =
             [&passed, &all].map(|tests| tests.iter().map(|test| test.points).sum::<u32>());
         let (id, title) = (stage.id.to_uppercase(), &stage.title);
+        let is_outdated = passed.iter().any(|test| !self.screen.grades.tests.contains_key(&test.id));
+        let age = if is_outdated { " (old)" } else { "" };
         format!(
-            "{id} {title}   {task} [{bar}]   {}/{} tests   {scored}/{possible} points",
+            "{id} {title}   {task} [{bar}]   {}/{} tests   {scored}/{possible} points{age}",
             passed.len(),
             all.len()
         )
     }
 
     fn status(&self) -> (anstyle::Style, String) {
-        let WatchScreen { body, changes, regressions, focus, .. } = self.screen;
-        let is_elsewhere = |test: &&Test| focus.is_none_or(|focus| focus.id != test.id);
+        let WatchScreen { body, changes, way_on, .. } = self.screen;
         match self.progress {
             Some(progress) => (DULL, format!("Grading... {progress}")),
             None if matches!(body, WatchBody::Error(_)) => {
                 (BAD, "Your code cannot be run. Fix the first error, and save.".into())
             }
-            None if regressions.first().is_some_and(is_elsewhere) => {
-                (BAD, "To see the regression, press l and then Enter.".into())
-            }
+            None if way_on.is_some() => (anstyle::Style::new(), way_on.clone().unwrap_or_default()),
+            None if !changes.red.is_empty() => (BAD, format!("Newly red: {}", some(&changes.red, 1))),
             None if !changes.green.is_empty() => (GOOD, format!("Now passing: {}", some(&changes.green, 1))),
             None if changes.further.is_some() => {
                 (GOOD, "Progress: the tests get past another `todo!`.".into())

@@ -30,5 +30,4 @@ pub(crate) use self::paths::paths;
 pub(crate) use self::runs::replay;
 pub(crate) use self::stages::status;
 pub(crate) use self::trace::{Filter, trace};
-pub(crate) use self::warnings::and_more;
 pub(crate) use self::watch::{WatchBody, WatchScreen, watch_warnings, watched};

@@ -10,7 +10,7 @@ use super::*;
 use crate::kit::Code;
 use crate::kit::todos::Todo;
 use crate::run::grade::{Grade, Grades, is_reportable};
-use crate::run::next_step::Author;
+use crate::run::next_step::Origin;
 use crate::run::process::{SeedRun, TestRun};
 use crate::run::saved_grades::{Changes, SavedGrade, SavedGrades};
 use crate::run::traces::PackedTrace;
@@ -111,7 +111,7 @@ fn the_results_of_a_stage() {
     let passed =
         grades.0.iter().take_while(|grade| grade.class().is_none()).map(grade_line).collect::<String>();
     let (green, red) = (vec!["2b::append_table".into()], vec!["2b::resends".into()]);
-    let changed = changes(&Changes { green, red, further: None }, usize::MAX, WIDTH);
+    let changed = changes(&Changes { green, red, ..Changes::default() }, usize::MAX, WIDTH);
     check(
         "screen-test",
         &format!(
@@ -224,7 +224,7 @@ fn the_progress_in_the_middle_of_a_stage() {
             &catalog,
             &last,
             catalog.test("2b::resends"),
-            |_| Author::Student,
+            |_| Origin::Student,
             "Next: 2b::resends\n",
             Size::USUAL,
         ),
@@ -235,7 +235,7 @@ fn the_progress_in_the_middle_of_a_stage() {
             &catalog,
             &SavedGrades::default(),
             catalog.tests.first(),
-            |_| Author::Student,
+            |_| Origin::Student,
             "Next: 2a::vote_table\n",
             Size::USUAL,
         ),
@@ -244,7 +244,7 @@ fn the_progress_in_the_middle_of_a_stage() {
         &catalog,
         &SavedGrades::default(),
         None,
-        |stage| if stage.lab() == "2" { Author::Kit } else { Author::Student },
+        |stage| if stage.lab() == "2" { Origin::Kit } else { Origin::Student },
         "",
         Size::USUAL,
     );
@@ -268,7 +268,7 @@ fn the_progress_leaves_room_for_cargo_and_the_prompt_in_every_stage() {
                     &catalog,
                     &last,
                     current,
-                    |_| Author::Student,
+                    |_| Origin::Student,
                     &"Next\n".repeat(lines),
                     Size::USUAL,
                 );
@@ -294,7 +294,7 @@ fn stages_that_do_not_fit_share_a_line() {
     let next = "Next: 4C\n      cargo lab replay\n      cargo lab hint\n";
     check(
         "screen-status-folded",
-        &status(&catalog, &last, catalog.tests_of("4c").next(), |_| Author::Student, next, Size::USUAL),
+        &status(&catalog, &last, catalog.tests_of("4c").next(), |_| Origin::Student, next, Size::USUAL),
     );
 }
 
@@ -305,7 +305,7 @@ fn a_test_gets_further_only_if_its_last_todo_is_gone() {
         let mut before = SavedGrades::default();
         before.tests.insert(id.to_owned(), last);
         let mut changed = Changes::default();
-        changed.add(&before, id, &remembered(outcome(id)), todos);
+        changed.add(&before, sample_catalog().test(id).unwrap(), &remembered(outcome(id)), todos);
         anstream::adapter::strip_str(&changes(&changed, 1, WIDTH)).to_string()
     };
     let same = remembered(outcome(id));
@@ -401,12 +401,12 @@ fn a_watched_stage_never_takes_more_than_the_screen() {
     let warning = "labraft/src/raft.rs:80: `std::thread::sleep` blocks all servers in real time; use \
                    `labrpc::thread::sleep`";
     let (grades, mut saved) = (grades(&catalog), SavedGrades::default());
-    grades.0.iter().for_each(|grade| saved.insert(&catalog, &grade.test, SavedGrade::of(grade, "")));
+    grades.0.iter().for_each(|grade| saved.insert(&grade.test, SavedGrade::of(grade, "")));
     let report = grades.reportable(catalog.test("2b::resends")).and_then(Grade::report).unwrap();
     let shown = WatchScreen {
         warnings: vec![warning.into()],
         changes,
-        awaited_task: Some(6),
+        do_long_tests_wait: true,
         body: WatchBody::Report(report),
         ..watch_screen(&catalog, &saved)
     };
@@ -415,7 +415,6 @@ fn a_watched_stage_never_takes_more_than_the_screen() {
     check("screen-watch-piped", text);
     let dashboard = super::dashboard::Dashboard {
         catalog: &catalog,
-        saved: &saved,
         stage: shown.stage,
         screen: &shown,
         progress: None,
@@ -463,48 +462,42 @@ fn the_chosen_failure_comes_first_and_a_todo_needs_no_report() {
 }
 
 #[test]
-fn the_heading_of_watch_shows_the_task_being_written_and_the_one_that_regressed() {
+fn the_heading_of_watch_shows_the_task_and_marks_outdated_points() {
     let (catalog, mut saved) = (&sample_catalog(), SavedGrades::default());
     let written = catalog.tests_of("2b").filter(|test| test.task.is_some_and(|task| task < 6));
     for test in written {
-        saved.insert(catalog, test, SavedGrade::default());
+        saved.insert(test, SavedGrade::default());
     }
-    let failing =
-        ["2b::old_append_after_newer", "2b::refused_votes_keep_timer"].map(|id| catalog.test(id).unwrap());
-    for test in failing {
-        saved.insert(catalog, test, SavedGrade::violating("ONLY_CONFLICTS_GO", Evidence::Act));
-    }
-    let draw = |focus| {
-        let screen = &WatchScreen { focus, regressions: failing.into(), ..watch_screen(catalog, &saved) };
-        let (saved, stage) = (&saved, screen.stage);
-        dashboard::Dashboard { catalog, saved, stage, screen, progress: None, text: "", scroll: 0, keys: "" }
+    let draw = |screen: &WatchScreen<'_>| {
+        let stage = screen.stage;
+        dashboard::Dashboard { catalog, stage, screen, progress: None, text: "", scroll: 0, keys: "" }
             .draw(Size::USUAL)
     };
-    let shown = draw(Some(failing[0]));
-    assert!(shown.contains("task 6 of 6 [##!!#>]") && !shown.contains("press l"), "{shown}");
-    assert!(shown.contains("Regression in task 4 of 2B: old_append_after_newer and 1 more"), "{shown}");
-    assert!(draw(catalog.test("2b::backs_up")).contains("To see the regression, press l"));
+    let mut screen = WatchScreen { task: catalog.test("2b::backs_up"), ..watch_screen(catalog, &saved) };
+    let shown = draw(&screen);
+    assert!(shown.contains("task 6 of 6 [#####>]") && !shown.contains("(old)"), "{shown}");
+    screen.grades = SavedGrades::default();
+    assert_eq!(draw(&screen), shown.replace("points", "points (old)"));
 }
 
 /// An empty screen of 2B.
 fn watch_screen<'a>(catalog: &'a Catalog, grades: &SavedGrades) -> WatchScreen<'a> {
-    let (task, focus, regressions, awaited_task, warnings, changes, banner, is_outdated) = Default::default();
-    let (stage, scope) = (catalog.stage("2b").unwrap(), catalog.tests_of("2b").collect());
-    let (grades, body) = (grades.clone(), WatchBody::Guidance(String::new()));
     WatchScreen {
         compiler_warning: None,
         offers: Vec::new(),
-        stage,
-        task,
-        focus,
-        scope,
-        regressions,
-        grades,
-        awaited_task,
-        warnings,
-        changes,
-        banner,
-        body,
-        is_outdated,
+        stage: catalog.stage("2b").unwrap(),
+        task: None,
+        focus: None,
+        scope: catalog.tests_of("2b").collect(),
+        also_failing: None,
+        way_on: None,
+        grades: grades.clone(),
+        expected: grades.clone(),
+        do_long_tests_wait: false,
+        warnings: Vec::new(),
+        changes: Changes::default(),
+        banner: None,
+        body: WatchBody::Guidance(String::new()),
+        is_outdated: false,
     }
 }

@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use labgrading::{Catalog, Class, Stage, Test};
 
 use crate::kit::FIRST_PAGE;
-use crate::run::next_step::{self, Author};
+use crate::run::next_step::{self, Origin};
 use crate::run::saved_grades::{SavedGrade, SavedGrades};
 use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, cut, fitted, painted, wrapped};
 
@@ -29,7 +29,7 @@ pub(crate) fn status(
     catalog: &Catalog,
     last: &SavedGrades,
     chosen: Option<&Test>,
-    author: impl Fn(&Stage) -> Author,
+    origin_of: impl Fn(&Stage) -> Origin,
     next: &str,
     size: Size,
 ) -> String {
@@ -38,11 +38,9 @@ pub(crate) fn status(
         .stages
         .iter()
         .partition(|stage| last.counts(stage) || chosen.is_some_and(|test| test.stage() == stage.id));
-    let is_first_run = last.tests.is_empty();
+    let is_first_run = last.tests.values().all(|grade| grade.is_assumed);
     let welcome = match current {
-        Some(stage) if !catalog.stages.iter().any(|stage| last.is_begun(&stage.id)) => {
-            welcome(catalog, stage)
-        }
+        Some(stage) if last.tests.is_empty() => welcome(catalog, stage),
         _ => String::new(),
     };
     let below = cut(&fitted(&format!("\n{welcome}{next}"), size.columns), size.rows / 2);
@@ -56,13 +54,15 @@ pub(crate) fn status(
     let mut stages = String::new();
     for stage in shown {
         let heading = format!("{}  {}", stage.id.to_uppercase(), stage.title);
-        stages += &line(catalog, last, &heading, &[stage], author(stage));
+        stages += &line(catalog, last, &heading, &[stage], origin_of(stage));
     }
     if !folded.is_empty() {
         let heading = format!("    {} other stages", folded.len());
-        let own: Vec<&Stage> =
-            folded.iter().copied().filter(|stage| author(stage) == Author::Student).collect();
-        stages += &line(catalog, last, &heading, &own, author(own.first().unwrap_or(&folded[0])));
+        let is_own = |stage: &&Stage| matches!(origin_of(stage), Origin::Student | Origin::Outdated);
+        let own: Vec<&Stage> = folded.iter().copied().filter(is_own).collect();
+        let outdated = own.iter().find(|stage| origin_of(stage) == Origin::Outdated);
+        stages +=
+            &line(catalog, last, &heading, &own, origin_of(outdated.or(own.first()).unwrap_or(&folded[0])));
     }
 
     let rest = Size { rows: room.saturating_sub(stages.lines().count()), ..size };
@@ -100,25 +100,26 @@ fn fold<'a>(
 }
 
 /// Formats the total score of `stages` as one line.
-fn line(catalog: &Catalog, last: &SavedGrades, heading: &str, stages: &[&Stage], author: Author) -> String {
+fn line(catalog: &Catalog, last: &SavedGrades, heading: &str, stages: &[&Stage], origin: Origin) -> String {
     let tests = stages.iter().flat_map(|stage| catalog.tests_of(&stage.id));
     let judged: Vec<&Test> = tests.filter(|test| last.is_judged(&test.id)).collect();
     let passed: Vec<&&Test> = judged.iter().filter(|test| last.has_passed(&test.id)).collect();
     let possible: u32 = judged.iter().map(|test| test.points).sum();
     let scored: u32 = passed.iter().map(|test| test.points).sum();
     let heading = painted(STRONG, format!("{heading:<34}"));
-    let origin = match author {
-        Author::Kit if passed.is_empty() => painted(DULL, "  included in the kit"),
-        Author::Answer => painted(DULL, "  from the answer"),
+    let remark = match origin {
+        Origin::Kit if passed.is_empty() => painted(DULL, "  included in the kit"),
+        Origin::Answer => painted(DULL, "  from the answer"),
+        Origin::Outdated => painted(DULL, "  outdated"),
         _ => String::new(),
     };
-    if passed.is_empty() && author != Author::Student {
-        return format!("{heading}{origin}\n");
+    if passed.is_empty() && matches!(origin, Origin::Kit | Origin::Answer) {
+        return format!("{heading}{remark}\n");
     }
     let points = format!("{scored}/{possible}");
     let tests = format!("{}/{} tests", passed.len(), judged.len());
     let tests = if passed.len() == judged.len() { painted(GOOD, tests) } else { tests };
-    format!("{heading}  {points:>7} points  {tests}{origin}\n")
+    format!("{heading}  {points:>7} points  {tests}{remark}\n")
 }
 
 /// Tests that have not passed, probably for the same reason.
@@ -153,7 +154,7 @@ impl Open<'_> {
 /// The open tests of the `chosen` one's stage, starting with it and grouped by cause; `None` if not even one fits in `room`.
 fn expanded(catalog: &Catalog, last: &SavedGrades, chosen: &Test, room: Size) -> Option<String> {
     let stage = catalog.stage(chosen.stage())?;
-    let mut tests = Vec::from_iter(next_step::open_tests(catalog, last, stage));
+    let mut tests: Vec<&Test> = catalog.tests_of(&stage.id).filter(|test| last.is_open(&test.id)).collect();
     tests.sort_by_key(|test| test.id != chosen.id);
     let mut open: Vec<Open<'_>> = Vec::new();
     for test in tests {

@@ -47,7 +47,7 @@ fn label() -> String {
 }
 
 /// What follows the name of the first of `tests` tests in a row.
-pub(crate) fn and_more(tests: usize) -> String {
+pub(super) fn and_more(tests: usize) -> String {
     if tests > 1 { format!(" and {} more", tests - 1) } else { String::new() }
 }
 

@@ -4,8 +4,6 @@ use labgrading::{Stage, Test};
 use labtrace::report::Report;
 
 use super::changes;
-use super::warnings::and_more;
-use crate::kit::tasks::owning_task;
 use crate::run::next_step::{failure, offer_stages};
 use crate::run::saved_grades::{Changes, SavedGrades};
 use crate::terminal::{BAD, DULL, GOOD, STRONG, clipped, fitted, painted, rendered};
@@ -18,20 +16,24 @@ const WARNING_ROWS: usize = 6;
 
 const OUTDATED: &str = "Outdated: this is from before your last save. Your new code is being graded.";
 
-/// Everything in it is about the current code, except for an outdated body.
+/// Everything in it is about the current code, except for an outdated body and `expected`.
 pub(crate) struct WatchScreen<'a> {
-    /// The stage that the student is writing, and a checkpoint of the task.
+    /// The stage to work on, and a test of the task.
     pub(crate) stage: &'a Stage,
     pub(crate) task: Option<&'a Test>,
     /// The test that the body is about.
     pub(crate) focus: Option<&'a Test>,
     /// The tests that are being graded.
     pub(crate) scope: Vec<&'a Test>,
-    /// The failing tests that have passed before, starting with the one to look at.
-    pub(crate) regressions: Vec<&'a Test>,
+    /// One line about the failures in earlier stages.
+    pub(crate) also_failing: Option<String>,
+    /// One line about how to leave the failure for later.
+    pub(crate) way_on: Option<String>,
     pub(crate) grades: SavedGrades,
-    /// The task for which the stage's long tests wait.
-    pub(crate) awaited_task: Option<u32>,
+    /// The same, with outdated grades for the tests that are about to run.
+    pub(crate) expected: SavedGrades,
+    /// True if the stage is under way, and its long tests wait for its checkpoints.
+    pub(crate) do_long_tests_wait: bool,
     /// Warnings about real clocks, threads and locks.
     pub(crate) warnings: Vec<String>,
     /// The compiler's first warning about a finished function.
@@ -98,16 +100,8 @@ impl WatchScreen<'_> {
         lines.map(|line| clipped(line, width) + "\n").collect::<String>() + body
     }
 
-    /// Such as `Regression in task 4 of 2B: append_table and 2 more`.
-    pub(super) fn regression(&self) -> Option<String> {
-        let test = self.regressions.first()?;
-        let task = owning_task(test).map(|task| format!("task {task} of ")).unwrap_or_default();
-        let (stage, more) = (test.stage().to_uppercase(), and_more(self.regressions.len()));
-        Some(format!("Regression in {task}{stage}: {}{more}", test.function()))
-    }
-
     pub(super) fn waiting(&self) -> Option<String> {
-        Some(format!("{}'s long tests wait for task {}", self.stage.id.to_uppercase(), self.awaited_task?))
+        self.do_long_tests_wait.then(|| "Long tests run once all tasks pass".into())
     }
 
     /// Such as `3 of 18 tests pass, 3 points, 12 still to run`.
@@ -134,9 +128,8 @@ pub(crate) fn watched(screen: &WatchScreen<'_>) -> String {
     } else {
         screen.tally()
     };
-    let facts = String::from_iter(
-        [screen.regression(), screen.waiting()].into_iter().flatten().map(|fact| fact + "\n"),
-    );
+    let facts = [screen.also_failing.clone(), screen.way_on.clone(), screen.waiting()];
+    let facts: String = facts.into_iter().flatten().map(|fact| fact + "\n").collect();
     let offers = offer_stages(&screen.offers, |id| format!("cargo lab watch {id}"));
     format!(
         "{heading}\n{facts}{}{}\n{}\n{offers}\nPress q to quit. Saving a file reruns the tests.\n",

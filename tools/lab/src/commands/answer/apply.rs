@@ -14,12 +14,14 @@ use crate::error::Error;
 use crate::exit::{FAILED, PASSED};
 use crate::kit::answers::Answers;
 use crate::kit::applied::{self, hashes, read_lab};
+use crate::kit::choice::Choice;
 use crate::kit::prerequisites::builds_on;
 use crate::kit::todos::was_shipped_complete;
-use crate::kit::{Code, Kit, pristine};
+use crate::kit::{Code, Kit, backups, pristine};
 use crate::os::archive::Files;
+use crate::run::next_step::{Work, write_shown};
 use crate::run::{runner, saved_grades};
-use crate::students::{is_graded, is_of_lab, up_to_lab};
+use crate::students::{is_of_lab, up_to_lab};
 use crate::terminal::question::{ask_to_continue, can_ask};
 use crate::terminal::{self, put};
 
@@ -48,27 +50,37 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, answers: &Answers, scope: &Scope
         } else {
             // This lab cannot be graded until those below it work.
             if !due.is_empty() {
-                apply.replace(&std::mem::take(&mut due))?;
+                apply.replace(&std::mem::take(&mut due), Choice::read(kit)?)?;
             }
             if !apply.passes(lab)? {
                 due.push(lab);
             }
         }
     }
-    apply.replace(&due)?;
+    let next = scope.next_stage(|lab| apply.is_given(lab));
+    apply.replace(&due, next.map(|stage| Choice::of_stage(&stage.id)).unwrap_or_default())?;
+    write_shown(kit, None)?;
     apply.name_other_labs()?;
-    // `watch` would leave an optional stage for a required one that has been begun.
-    let is_midway = scope.stage.is_further && !scope.has_stage(&scope.stage.id);
-    let stage = if is_midway { format!(" {}", scope.stage.id) } else { String::new() };
-    put(format_args!("To go on from here:\n  cargo lab watch{stage}\n"));
+    put("To go on from here:\n  cargo lab watch\n");
     Ok(())
 }
 
 pub(super) fn undo(kit: &Kit) -> Result<(), Error> {
     // Without the skeletons, the backup merely has more files.
     let released = pristine::read(kit.root()).unwrap_or_default();
-    let outcome = History::open(kit, &released).undo()?;
-    tell("Restored your files and your progress from before the last --apply.");
+    let outcome = History::open(kit, &released).undo(|own| {
+        if !can_ask() {
+            return Ok(());
+        }
+        tell(&format!("This sets aside your work since the last --apply, in {}:", backups::BACKUPS));
+        list(own.iter().map(|&path| (path.to_owned(), false)));
+        ask_to_continue()
+    })?;
+    write_shown(kit, None)?;
+    tell(match outcome.changed.is_empty() {
+        true => "Your files are already as they were before the last --apply.",
+        false => "Restored your files from before the last --apply.",
+    });
     list(outcome.changed);
     if let Some(folder) = outcome.backup {
         tell(&format!("What you had written there since is in {}.", relative(kit, &folder)));
@@ -82,12 +94,7 @@ impl Apply<'_> {
         let files = hashes(&read_lab(self.kit, lab)?);
         let records = applied::read(self.kit)?;
         let answer = records.get(&lab.id).and_then(|record| record.files.get(&lab.id));
-        Ok(answer != Some(&files) && files != hashes(&self.skeletons(lab)))
-    }
-
-    fn skeletons(&self, lab: &Lab) -> Files {
-        let files = self.released.iter().filter(|(path, _)| is_of_lab(path, lab) && is_graded(path));
-        files.map(|(path, content)| (path.clone(), content.clone())).collect()
+        Ok(answer != Some(&files) && files != hashes(&applied::skeletons(self.released, lab)))
     }
 
     fn is_given(&self, lab: &Lab) -> bool {
@@ -125,7 +132,7 @@ impl Apply<'_> {
                 ));
                 return Ok(false);
             }
-            saved_grades::update(self.catalog, self.kit, &binaries, &grades)?;
+            saved_grades::store(self.kit, saved_grades::of_run(&binaries, &grades))?;
         }
         tell("It passes, so it stays as it is.");
         Ok(true)
@@ -139,7 +146,7 @@ impl Apply<'_> {
                 lab.id
             )));
         }
-        let mut files = self.skeletons(lab);
+        let mut files = applied::skeletons(self.released, lab);
         for (path, content) in &mut files {
             let skeleton = String::from_utf8_lossy(content);
             *content = self.answers.file(path, &skeleton, |task| self.scope.has(task))?.into_bytes();
@@ -148,7 +155,7 @@ impl Apply<'_> {
     }
 
     /// Says what replacing `labs` would do, asks, and does it.
-    fn replace(&self, labs: &[&Lab]) -> Result<(), Error> {
+    fn replace(&self, labs: &[&Lab], choice: Choice) -> Result<(), Error> {
         let mut files = Labs::new();
         let mut changed = BTreeMap::new();
         for lab in labs {
@@ -158,7 +165,9 @@ impl Apply<'_> {
             }
             files.insert(lab.id.clone(), answer);
         }
-        let write = || self.history.apply(self.catalog, files, |test| self.scope.undoes(test, labs));
+        let work = Work::read(self.catalog, self.kit, &[Code::STUDENT])?;
+        let passing = self.scope.passing_tests(labs, &work);
+        let write = || self.history.apply(files, &passing, choice);
         if changed.is_empty() {
             // The files may be from another clone, or from a release that kept no record.
             write()?;
@@ -167,7 +176,7 @@ impl Apply<'_> {
         }
         tell(&format!("This puts {} into your kit. It replaces:", self.what(labs)));
         list(changed);
-        self.name_lost_stages(labs)?;
+        self.name_lost_stages(labs, &work);
         if can_ask() {
             // An earlier lab may have been replaced already.
             ask_to_continue()
@@ -194,10 +203,9 @@ impl Apply<'_> {
         }
     }
 
-    fn name_lost_stages(&self, labs: &[&Lab]) -> Result<(), Error> {
-        let saved = saved_grades::read(self.kit)?;
+    fn name_lost_stages(&self, labs: &[&Lab], work: &Work<'_>) {
         let is_affected = |stage: &&Stage| {
-            saved.is_written(self.catalog, stage)
+            work.latest.is_done(self.catalog, &stage.id)
                 && self.catalog.tests_of(&stage.id).any(|test| self.scope.undoes(test, labs))
         };
         let affected = self.catalog.stages.iter().filter(is_affected);
@@ -212,7 +220,6 @@ impl Apply<'_> {
                 names(&kept)
             ));
         }
-        Ok(())
     }
 
     /// Points out the tasks of this stage that also change a later lab, which is never replaced.

@@ -1,18 +1,18 @@
-//! Writes an answer into the kit, and undoes that. Each is one transaction over the files, the record and the progress.
+//! Writes an answer into the kit, and undoes that. Each is one transaction over the files, their record and the choice.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
-use labgrading::{Catalog, Test, text_hash};
+use labgrading::{Test, text_hash};
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 use crate::kit::applied::{self, Applied, AppliedLab, hashes, read_lab};
+use crate::kit::choice::{self, Choice};
 use crate::kit::{Kit, backups};
 use crate::os::archive::Files;
 use crate::os::transaction::Change;
-use crate::run::saved_grades::{self, SavedGrades};
 use crate::students::{is_graded, is_of_lab, labs, up_to_lab};
 
 /// The folder that has a numbered [`State`] from before each `--apply`.
@@ -26,7 +26,9 @@ pub(in crate::commands) type Labs = BTreeMap<String, Files>;
 struct State {
     labs: Labs,
     applied: Applied,
-    progress: SavedGrades,
+    /// Missing in files written by older kits.
+    #[serde(default)]
+    choice: Choice,
 }
 
 /// What a transaction has done to the student's files.
@@ -52,63 +54,47 @@ impl<'a> History<'a> {
         History { kit, released, length }
     }
 
-    /// Replaces the files of some labs. `is_undone` holds for the tests, in any lab, that then lack their code.
+    /// Replaces the files of some labs, which then pass the tests in `passing`, and makes a choice.
     pub(in crate::commands) fn apply(
         &self,
-        catalog: &Catalog,
         new: Labs,
-        is_undone: impl Fn(&Test) -> bool,
+        passing: &[&Test],
+        choice: Choice,
     ) -> Result<Option<PathBuf>, Error> {
         let present = self.present()?;
-        let mut next =
-            State { labs: new, applied: present.applied.clone(), progress: present.progress.clone() };
+        let mut next = State { labs: new, applied: Applied::new(), choice };
         for id in next.labs.keys() {
             let mut files = BTreeMap::new();
             for lab in up_to_lab(id) {
                 files
                     .insert(lab.id.clone(), hashes(next.labs.get(&lab.id).unwrap_or(&present.labs[&lab.id])));
             }
-            next.applied.insert(id.clone(), AppliedLab { files, tests: BTreeSet::new() });
+            let tests = passing.iter().filter(|test| test.lab() == id).map(|test| test.id.clone()).collect();
+            next.applied.insert(id.clone(), AppliedLab { files, tests });
         }
-        // A lab that already has the answer keeps its grades, and `--undo` leaves it alone.
-        let supplied: Vec<String> = next.labs.keys().cloned().collect();
+        // `--undo` leaves a lab alone that already has the answer.
         next.labs.retain(|id, files| !changes(&present.labs[id], files).is_empty());
-        for test in &catalog.tests {
-            let record = next.applied.get_mut(test.lab());
-            if is_undone(test) {
-                next.progress.forget(&test.id);
-                if let Some(record) = record {
-                    record.tests.remove(&test.id);
-                }
-            } else if let Some(record) = record
-                && supplied.iter().any(|id| id == test.lab())
-            {
-                record.tests.insert(test.id.clone());
-                if next.labs.contains_key(test.lab()) {
-                    next.progress.forget(&test.id);
-                }
-                next.progress.note_as_written(&test.id);
-            }
-        }
-        if next.labs.is_empty() && next.applied == present.applied {
-            return Ok(None);
-        }
 
         // One command may replace labs in two steps, and one `--undo` takes back both.
         let path = entry(self.length + 1);
         let mut before = if self.kit.root().join(&path).is_file() {
             self.read(&path)?
         } else {
-            State { labs: Labs::new(), applied: present.applied.clone(), progress: present.progress.clone() }
+            State { labs: Labs::new(), applied: present.applied.clone(), choice: present.choice.clone() }
         };
         for id in next.labs.keys() {
             before.labs.entry(id.clone()).or_insert_with(|| present.labs[id].clone());
         }
-        Ok(self.commit(&present, next, (&path, Some(&json(&before))))?.backup)
+        let content = (!before.labs.is_empty()).then(|| json(&before));
+        Ok(self.commit(present, next, (&path, content.as_deref()), |_| Ok(()))?.backup)
     }
 
-    /// Restores the files and the progress from before the last `--apply`.
-    pub(in crate::commands) fn undo(&self) -> Result<Outcome, Error> {
+    /// Restores the files and the choice from before the last `--apply`. If that sets aside some of the student's own
+    /// files, `confirm` gets their paths first.
+    pub(in crate::commands) fn undo(
+        &self,
+        confirm: impl FnOnce(&[&str]) -> Result<(), Error>,
+    ) -> Result<Outcome, Error> {
         if self.length == 0 {
             let mut text = String::from("there is no `answer --apply` to undo");
             if self.kit.root().join(backups::BACKUPS).is_dir() {
@@ -117,7 +103,7 @@ impl<'a> History<'a> {
             return Err(Error::Usage(text));
         }
         let path = entry(self.length);
-        self.commit(&self.present()?, self.read(&path)?, (&path, None))
+        self.commit(self.present()?, self.read(&path)?, (&path, None), confirm)
     }
 
     fn present(&self) -> Result<State, Error> {
@@ -125,7 +111,7 @@ impl<'a> History<'a> {
         for lab in labs() {
             files.insert(lab.id.clone(), read_lab(self.kit, lab)?);
         }
-        Ok(State { labs: files, applied: applied::read(self.kit)?, progress: saved_grades::read(self.kit)? })
+        Ok(State { labs: files, applied: applied::read(self.kit)?, choice: Choice::read(self.kit)? })
     }
 
     fn read(&self, path: &str) -> Result<State, Error> {
@@ -145,7 +131,13 @@ impl<'a> History<'a> {
     }
 
     /// Goes from the `present` state to the `next`, and writes or removes an `entry` of the history.
-    fn commit(&self, present: &State, next: State, entry: Change<'_>) -> Result<Outcome, Error> {
+    fn commit(
+        &self,
+        mut present: State,
+        next: State,
+        entry: Change<'_>,
+        confirm: impl FnOnce(&[&str]) -> Result<(), Error>,
+    ) -> Result<Outcome, Error> {
         let mut files: BTreeMap<&str, Option<&[u8]>> = BTreeMap::new();
         let mut own = Vec::new();
         for (id, new) in &next.labs {
@@ -161,11 +153,16 @@ impl<'a> History<'a> {
                 }
             }
         }
-        let record = json(&next.applied);
-        let progress = json(&next.progress.in_new_epoch());
+        if !own.is_empty() {
+            confirm(&own)?;
+        }
+        // A record holds only for exactly its files, so one that is left over does no harm.
+        present.applied.extend(next.applied);
+        let record = json(&present.applied);
+        let choice = json(&next.choice);
         // An open `watch` reads these as soon as the files change.
         let mut changes: Vec<Change<'_>> =
-            vec![(applied::RECORD, Some(&record)), (saved_grades::EPOCH_START, Some(&progress))];
+            vec![(applied::RECORD, Some(&record)), (choice::FILE, Some(&choice))];
         changes.extend(files.clone());
         // If the process is killed halfway, the entry is there, so `--undo` repairs the kit.
         changes.insert(if entry.1.is_some() { 0 } else { changes.len() }, entry);

@@ -6,7 +6,6 @@ pub(super) mod history;
 mod scope;
 
 use std::collections::BTreeSet;
-use std::fs;
 
 use clap::Args;
 use labgrading::{Catalog, Test};
@@ -14,12 +13,11 @@ use labgrading::{Catalog, Test};
 use self::scope::Scope;
 use crate::error::Error;
 use crate::kit::answers::{ARCHIVE, Answer, Answers, Task};
-use crate::kit::identity::{Course, IDENTITY, Identity};
+use crate::kit::identity::{Course, Identity};
 use crate::kit::tasks::{due_task, owning_task};
 use crate::kit::{Code, Kit};
 use crate::lint::items;
-use crate::run::next_step::{Work, responsible_task, task_in_progress};
-use crate::run::saved_grades::{self, SavedGrades};
+use crate::run::next_step::{Place, Position, RUN_THE_TESTS, Work, responsible_task};
 use crate::show;
 use crate::terminal::{self, put};
 
@@ -47,8 +45,8 @@ It also supplies an earlier lab that you have not started. If you have edited th
 leaves it alone if it passes the stages that this one builds on. So `cargo lab answer 2d --apply` lets you begin the course \
 at lab 3, and `cargo lab answer 3b --apply` at lab 4.
 
-`cargo lab answer --undo` restores your files and your progress from before the last --apply. What you have written in \
-those files since is first copied to .raftlab/backups.";
+`cargo lab answer --undo` restores your files and your choice of stage from before the last --apply. What you have \
+written in those files since is first copied to .raftlab/backups, and on a terminal it asks.";
 
 #[derive(Args, Debug)]
 pub(super) struct AnswerArguments {
@@ -61,7 +59,7 @@ pub(super) struct AnswerArguments {
     /// Put the model solution into your files, as it stands after that task or stage.
     #[arg(long)]
     apply: bool,
-    /// Restore your files and your progress from before the last --apply.
+    /// Restore your files from before the last --apply.
     #[arg(long, conflicts_with_all = ["stage", "apply"])]
     undo: bool,
 }
@@ -71,12 +69,13 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> 
         return apply::undo(kit);
     }
     let answers = Answers::read(kit)?.ok_or_else(|| no_answers(kit))?;
-    let saved = saved_grades::read(kit)?;
+    let work = Work::read(catalog, kit, &[Code::STUDENT])?;
     let is_written = |task: &Task| {
-        saved.is_begun(&task.stage)
-            && task_in_progress(catalog, &saved, &task.stage)
-                .is_none_or(|next| due_task(next) > Some(task.number))
+        let mut checkpoints = catalog.tests_of(&task.stage).filter(|test| test.is_checkpoint).peekable();
+        checkpoints.peek().is_some()
+            && checkpoints.all(|test| due_task(test) > Some(task.number) || !work.latest.is_open(&test.id))
     };
+    let mut remark = None;
     let (stage, number) = match &arguments.stage {
         Some(name) => match named_task(catalog, &name.to_lowercase())? {
             Some(task) if arguments.task.is_some_and(|number| number != task.number) => {
@@ -90,9 +89,10 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> 
             None => (name.to_lowercase(), arguments.task),
         },
         None => {
-            let test = current_test(catalog, kit, &saved)?;
-            tasks_of(&answers, test.stage())?;
-            let task = task_to_show(catalog, &saved, test)?;
+            let place = current_place(&work, arguments.apply)?;
+            tasks_of(&answers, &place.stage.id)?;
+            remark = remark_on(catalog, &work, place);
+            let task = task_of(place.task)?;
             (task.stage, Some(task.number))
         }
     };
@@ -126,13 +126,8 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> 
         }
     };
     put(text);
-    if arguments.stage.is_none()
-        && let Some(writing) = task_in_progress(catalog, &saved, &stage).and_then(owning_task)
-        && Some(writing) != number
-    {
-        terminal::say(format_args!(
-            "\nThat is the task of the failing test. For task {writing}, which you are writing:\n  cargo lab answer {stage} {writing}"
-        ));
+    if let Some(remark) = remark {
+        terminal::say(format_args!("\n{}", terminal::fitted(&remark, terminal::width()).trim_end()));
     }
     Ok(())
 }
@@ -160,34 +155,35 @@ fn named_task(catalog: &Catalog, name: &str) -> Result<Option<Task>, Error> {
     }
 }
 
-/// The test that the command is about if it has no arguments.
-pub(super) fn current_test<'a>(
-    catalog: &'a Catalog,
-    kit: &Kit,
-    last: &SavedGrades,
-) -> Result<&'a Test, Error> {
-    Work::read(catalog, kit, last, &[Code::STUDENT])?.position().test.ok_or_else(|| {
-        Error::Usage(
+/// The place that the command is about if it has no arguments. Files are never replaced for an outdated one.
+pub(super) fn current_place<'a>(work: &Work<'a>, is_for_apply: bool) -> Result<Place<'a>, Error> {
+    match work.position() {
+        Position::At(place) if !(place.is_outdated && is_for_apply) => Ok(place),
+        Position::Finished => Err(Error::Usage(
             "no task is left\nTo compare a stage with the model solution, name it: cargo lab answer 2b"
                 .into(),
-        )
-    })
+        )),
+        _ => Err(Error::Usage(format!(
+            "cannot tell your task\n{RUN_THE_TESTS}\nOr name the task: cargo lab answer 2b 3"
+        ))),
+    }
 }
 
-/// The task whose answer helps with `test`, if the grades tell.
-fn task_to_show(catalog: &Catalog, last: &SavedGrades, test: &Test) -> Result<Task, Error> {
-    let stage = test.stage();
-    let task = task_of(test)?;
-    // A panic may come from any task, but the one being written is what the student has asked for.
-    let is_being_written = task_in_progress(catalog, last, stage)
-        .is_some_and(|written| owning_task(written) == owning_task(test));
-    (is_being_written || responsible_task(catalog, last, test).is_some()).then_some(task).ok_or_else(|| {
-        Error::Usage(format!(
-            "{} fails, but the cause may be in the code of any task\n\
-             To see a task's answer, add its number: cargo lab answer {stage} TASK\n\
-             To compare the whole stage with the model solution: cargo lab answer {stage}",
-            test.id
-        ))
+/// Why the answer to the task at `place` may not be the one that the student needs.
+fn remark_on(
+    catalog: &Catalog,
+    work: &Work<'_>,
+    Place { test, is_outdated, .. }: Place<'_>,
+) -> Option<String> {
+    if is_outdated {
+        return Some(format!("Outdated: this was your task before your last edit. {RUN_THE_TESTS}"));
+    }
+    responsible_task(catalog, &work.current, test).is_none().then(|| {
+        format!(
+            "{} fails, but the cause may be in any task's code. To compare the whole stage: cargo lab answer {}",
+            test.id,
+            test.stage()
+        )
     })
 }
 
@@ -221,8 +217,7 @@ fn compare(kit: &Kit, stage: &str, answer: &Answer<'_>) -> Result<String, Error>
 
 /// The error for a kit without answers. It says how to get them, except to the students of a course.
 fn no_answers(kit: &Kit) -> Error {
-    let identity = fs::read(kit.root().join(IDENTITY)).ok().and_then(|content| Identity::parse(&content));
-    Error::Usage(match identity.map(|identity| identity.course) {
+    Error::Usage(match Identity::read(kit).map(|identity| identity.course) {
         Some(Course::Named(_)) => "your course's kit has no answers\nFor help, run `cargo lab hint`.".into(),
         Some(Course::Standard) => {
             "this kit has no answers\nTo add them, run `raftlab init --with-answers` in the kit's folder."

@@ -8,6 +8,8 @@ use crate::error::Error;
 use crate::kit::answers::{Answers, Task};
 use crate::kit::prerequisites::builds_on;
 use crate::kit::tasks::due_task;
+use crate::run::next_step::Work;
+use crate::students::is_optional_lab;
 
 /// The tasks that the model solution has in any lab that is replaced.
 pub(super) struct Scope<'a> {
@@ -52,6 +54,39 @@ impl<'a> Scope<'a> {
     pub(super) fn has_stage(&self, stage: &str) -> bool {
         let mut tasks = self.all.iter().filter(|task| task.stage == stage).peekable();
         tasks.peek().is_some() && tasks.all(|task| self.has(task))
+    }
+
+    /// The stage with which the course goes on. After the required stages, that is the next one of an optional lab.
+    pub(super) fn next_stage(&self, is_given: impl Fn(&Lab) -> bool) -> Option<&'a Stage> {
+        if !self.has_stage(&self.stage.id) {
+            return Some(self.stage);
+        }
+        let is_left = |stage: &&Stage| {
+            !self.has_stage(&stage.id) && !self.catalog.lab(stage.lab()).is_some_and(&is_given)
+        };
+        let mut left = self.catalog.stages.iter().filter(is_left);
+        let follows = |stage: &&Stage| {
+            let lab = self.catalog.lab(stage.lab()).filter(|lab| is_optional_lab(lab));
+            builds_on(&stage.id, &self.stage.id)
+                && lab.is_some_and(|lab| {
+                    [Some(&*lab.id), lab.builds_on.as_deref()].contains(&Some(self.stage.lab()))
+                })
+        };
+        left.clone().find(|stage| !stage.is_further).or_else(|| left.find(follows))
+    }
+
+    /// The tests that are known to pass once `labs` have been replaced. The other labs that they need must pass already.
+    pub(super) fn passing_tests(&self, labs: &[&Lab], work: &Work<'_>) -> Vec<&'a Test> {
+        let is_replaced = |id: &str| labs.iter().any(|lab| lab.id == id);
+        let mut unproven: Vec<&Stage> = self.catalog.stages.iter().collect();
+        unproven
+            .retain(|stage| !is_replaced(stage.lab()) && !work.is_given(stage) && !work.is_done(&stage.id));
+        let passes = |test: &&Test| {
+            is_replaced(test.lab())
+                && !self.undoes(test, labs)
+                && !unproven.iter().any(|stage| builds_on(test.stage(), &stage.id))
+        };
+        self.catalog.tests.iter().filter(passes).collect()
     }
 
     /// True if a test cannot be expected to pass once `labs` have been replaced: its code is gone, or code that it needs.

@@ -25,25 +25,31 @@ use self::events::Event;
 use self::guide::Guide;
 use self::keys::Key;
 use self::scheduler::Scheduler;
-use self::session::{Session, publish_focus};
+use self::session::Session;
 use crate::error::Error;
 use crate::exit::PASSED;
-use crate::kit::{Kit, answers};
+use crate::kit::Kit;
+use crate::kit::choice::Choice;
 use crate::show::{self, WatchBody};
 use crate::terminal::full_screen::FullScreen;
 use crate::terminal::{self, Size, interrupt, put};
 
-/// Regrades the tests that `names` selects or, by default, those that an edit may affect, until the user quits.
+/// Regrades the code after each save, until the user quits. `names` may choose a stage or a test.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[String]) -> Result<u8, Error> {
     let named = if names.is_empty() { Vec::new() } else { catalog.select(names)? };
     let (queue, events) = mpsc::channel();
     let result = thread::scope(|scope| {
         let mut scheduler = Scheduler::new(scope, catalog, kit, queue.clone());
-        let mut guide = Guide::new(catalog, named, answers::stages(kit));
+        let mut guide = Guide::new(catalog);
         scheduler.announce_version(&mut guide);
+        match named[..] {
+            [] => {}
+            [test] => guide.choose(Choice::default().with_test(test)),
+            [.., last] => guide.choose(Choice::of_stage(last.stage())),
+        }
         if !(FullScreen::is_available() && terminal::can_rewrite()) {
             events::forward_quit(queue);
-            print_results(kit, &mut scheduler, guide, &events);
+            print_results(&mut scheduler, guide, &events);
             return Ok(());
         }
         #[cfg(unix)]
@@ -59,12 +65,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[String]) -> Result<u8, 
 }
 
 /// The main loop without an interactive screen. It prints each new report or next step, and the final count.
-fn print_results<'a>(
-    kit: &Kit,
-    scheduler: &mut Scheduler<'_, 'a>,
-    mut guide: Guide<'a>,
-    events: &Receiver<Event>,
-) {
+fn print_results<'a>(scheduler: &mut Scheduler<'_, 'a>, mut guide: Guide<'a>, events: &Receiver<Event>) {
     let mut warnings = 0;
     let mut body = None;
     let mut has_news = true;
@@ -75,16 +76,14 @@ fn print_results<'a>(
             has_news = true;
         }
         if mem::take(&mut has_news) {
+            scheduler.publish(&guide);
             scheduler.start_round(&guide);
             let screen = guide.screen();
             put(show::watch_warnings(&screen.warnings[warnings..]));
             warnings = screen.warnings.len();
-            let has_results = matches!(screen.body, WatchBody::Error(_))
-                || !screen.grades.tests.is_empty()
-                || !guide.version().applied.is_empty();
+            let has_results = matches!(screen.body, WatchBody::Error(_)) || !screen.grades.tests.is_empty();
             let now = Some((screen.body.clone(), scheduler.running().is_some()));
             if has_results && !screen.is_outdated && body != now {
-                publish_focus(kit, &screen);
                 put(format_args!("{}\n", show::watched(&screen)));
                 body = now;
             }
@@ -114,10 +113,12 @@ fn interact<'a>(
             has_news = true;
         }
         if mem::take(&mut has_news) {
+            scheduler.publish(&session.guide);
             scheduler.start_round(&session.guide);
         }
         let progress = scheduler.running().map(|version| {
-            let queued = if version == session.guide.version() { "" } else { "(another run is queued) " };
+            let queued =
+                if *version == session.guide.work().version { "" } else { "(another run is queued) " };
             format!("{queued}{}", screen.status())
         });
         screen.draw(session.frame(terminal::size().unwrap_or(Size::USUAL), progress))?;

@@ -88,7 +88,7 @@ impl<'a> Round<'a> {
             return Err(Error::Interrupted("the code has changed".into()));
         }
         grades.keep_traces(self.kit)?;
-        saved_grades::update(self.catalog, self.kit, binaries, grades)?;
+        saved_grades::store(self.kit, saved_grades::of_run(binaries, grades))?;
         let result = |grade: &Grade| TestResult {
             id: grade.test.id.clone(),
             grade: SavedGrade::of(grade, binaries.source(&grade.test)),

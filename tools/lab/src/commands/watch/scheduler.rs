@@ -12,10 +12,10 @@ use super::events::Event;
 use super::files::Poller;
 use super::guide::{Guide, Update};
 use super::round::Round;
-use crate::error::Error;
+use crate::kit::choice::Choice;
 use crate::kit::{Code, Kit};
-use crate::run::next_step::Version;
-use crate::run::saved_grades;
+use crate::run::next_step::{Version, Work, write_shown};
+use crate::run::saved_grades::SavedGrades;
 use crate::terminal::interrupt;
 
 /// Runs one round at a time, on its own thread.
@@ -28,6 +28,10 @@ pub(super) struct Scheduler<'scope, 'a> {
     /// The version of the current round, until the main loop has received its last event.
     running: Option<Version>,
     thread: Option<ScopedJoinHandle<'scope, ()>>,
+    /// The choice in the kit's file, as of the last poll.
+    stored: Choice,
+    /// The choice and the test that the guide last had.
+    published: (Choice, Option<String>),
 }
 
 impl<'scope, 'a> Scheduler<'scope, 'a> {
@@ -37,7 +41,17 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
         kit: &'a Kit,
         queue: Sender<Event>,
     ) -> Scheduler<'scope, 'a> {
-        Scheduler { scope, catalog, kit, queue, poller: Poller::new(kit), running: None, thread: None }
+        Scheduler {
+            scope,
+            catalog,
+            kit,
+            queue,
+            poller: Poller::new(kit),
+            running: None,
+            thread: None,
+            stored: Choice::default(),
+            published: Default::default(),
+        }
     }
 
     /// The version that is being graded, if any.
@@ -49,14 +63,14 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
         self.poller.time_to_next_poll()
     }
 
-    /// Polls the files if it is time to, and returns true if they have changed. Any change makes the saved grades out
+    /// Polls the files if it is time to, and returns true if they or the choice have changed. Any change makes the saved grades out
     /// of date, but only a change to graded code cancels the current round.
     pub(super) fn poll_files(&mut self, guide: &mut Guide<'a>) -> bool {
         if !self.time_to_next_poll().is_zero() {
             return false;
         }
         let before = self.poller.current().clone();
-        if !self.poller.poll() {
+        if !self.poller.poll() && Choice::read(self.kit).ok().is_none_or(|choice| choice == self.stored) {
             return false;
         }
         if self.running.is_some() && !before.has_same_code(self.poller.current()) {
@@ -68,17 +82,34 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
 
     /// Tells the guide which version is on disk.
     pub(super) fn announce_version(&mut self, guide: &mut Guide<'a>) {
-        let read = || -> Result<_, Error> {
-            Ok((Version::read(self.catalog, self.kit, &[Code::STUDENT])?, saved_grades::read(self.kit)?))
-        };
-        match read() {
-            Ok((version, stored)) => guide.save(version, stored),
+        match Work::read(self.catalog, self.kit, &[Code::STUDENT]) {
+            Ok(work) => {
+                self.published = (work.chosen.clone(), work.shown.map(|test| test.id.clone()));
+                guide.save(work);
+            }
             Err(error) => {
-                guide.save(Version::default(), guide.saved().clone());
+                let mut work = Work::new(self.catalog, Version::default(), SavedGrades::default());
+                work.chosen = guide.work().chosen.clone();
+                work.shown = guide.work().shown;
+                guide.save(work);
                 guide.update(&Version::default(), Update::Failed(error.to_string()));
             }
         }
+        self.stored = Choice::read(self.kit).unwrap_or_default();
         self.poller.recheck();
+    }
+
+    /// Makes the other commands follow the screen. If a folder cannot be written, the round reports that.
+    pub(super) fn publish(&mut self, guide: &Guide<'a>) {
+        let Work { chosen, shown, .. } = guide.work();
+        let now = (chosen.clone(), shown.map(|test| test.id.clone()));
+        if now.0 != self.published.0 && chosen.write(self.kit).is_ok() {
+            self.stored = chosen.clone();
+        }
+        if now.1 != self.published.1 {
+            let _ = write_shown(self.kit, *shown);
+        }
+        self.published = now;
     }
 
     /// Starts the guide's next batch, unless a round is running.
@@ -89,7 +120,7 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
             let is_in_full = guide.test_to_explain().is_some_and(|test| test.id == tests[0].id);
             let round = Round::new(self.catalog, self.kit, tests, is_in_full, self.poller.current().clone());
             let reporter = Reporter(self.queue.clone());
-            self.running = Some(guide.version().clone());
+            self.running = Some(guide.work().version.clone());
             self.thread = Some(self.scope.spawn(move || round.run(&|update| reporter.publish(update))));
         }
     }

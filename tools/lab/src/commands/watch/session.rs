@@ -12,9 +12,10 @@ use crate::commands::hint::{self, Interface, Request};
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::kit::chapters::{self, Passage, Purpose};
+use crate::kit::choice::Choice;
 use crate::kit::tasks::owning_task;
 use crate::run::compile_error;
-use crate::run::next_step::{failure, set_focus, teaches};
+use crate::run::next_step::{failure, teaches};
 use crate::run::scenario::SEARCH_STAGES;
 use crate::show::dashboard::{self, Dashboard};
 use crate::show::{WatchBody, WatchScreen};
@@ -73,16 +74,9 @@ pub(super) struct Session<'a> {
     frame: Option<Frame>,
 }
 
-/// Makes `cargo lab hint` and `cargo lab answer` follow the screen.
-pub(super) fn publish_focus(kit: &Kit, screen: &WatchScreen<'_>) {
-    // If that folder cannot be written, the round reports it.
-    let _ = set_focus(kit, &screen.grades, screen.focus);
-}
-
 impl<'a> Session<'a> {
     pub(super) fn new(catalog: &'a Catalog, kit: &'a Kit, guide: Guide<'a>) -> Session<'a> {
         let screen = guide.screen();
-        publish_focus(kit, &screen);
         Session {
             catalog,
             kit,
@@ -119,11 +113,6 @@ impl<'a> Session<'a> {
     /// Brings the screen up to date with the guide.
     pub(super) fn refresh(&mut self) {
         let before = mem::replace(&mut self.screen, self.guide.screen());
-        if before.focus.map(|test| &test.id) != self.screen.focus.map(|test| &test.id)
-            || before.grades.epoch != self.screen.grades.epoch
-        {
-            publish_focus(self.kit, &self.screen);
-        }
         if before.body != self.screen.body {
             self.body_layouts.clear();
         }
@@ -190,7 +179,7 @@ impl<'a> Session<'a> {
             (_, KeyCode::Char('n')) => self.choose(None),
             (Pane::Main, KeyCode::Char(digit @ '1'..='9')) => {
                 if let Some(stage) = self.screen.offers.get(digit as usize - '1' as usize) {
-                    self.guide.start(stage);
+                    self.guide.choose(Choice::of_stage(&stage.id));
                     self.refresh();
                 }
             }
@@ -207,9 +196,10 @@ impl<'a> Session<'a> {
 
     /// Works on this test and grades its stage, or else follows the course again.
     fn choose(&mut self, test: Option<&'a Test>) {
-        self.guide.choose(test);
+        let choice = test.map(|test| self.guide.work().choice().with_test(test));
+        self.guide.choose(choice.unwrap_or_default());
         self.refresh();
-        let passed = test.filter(|test| self.guide.passes(test) && self.screen.grades.has_passed(&test.id));
+        let passed = test.filter(|test| self.screen.grades.has_passed(&test.id));
         self.show(
             passed.map_or(Pane::Main, |test| Pane::Text(format!("{} passes: {}.", test.id, test.title))),
         );
@@ -231,7 +221,7 @@ impl<'a> Session<'a> {
             'h' if has_failed => Pane::Text(self.hint(Request::Obstacle(test))?),
             'h' | 't' => Pane::Task(self.hint(Request::Task(self.task_beside(test).unwrap_or(test)))?),
             'b' => Pane::Book { passage: self.passage(test)?, is_new: true },
-            'l' => Pane::List(self.screen.regressions.first().unwrap_or(&test)),
+            'l' => Pane::List(self.guide.work().earlier_failures(self.screen.stage).first().unwrap_or(&test)),
             'd' if has_failed => self.start("play", &test.id)?,
             'd' => Pane::Text("There is no failing run to debug.".into()),
             's' if !SEARCH_STAGES.contains(&test.stage()) => Pane::Text(format!(
@@ -246,12 +236,9 @@ impl<'a> Session<'a> {
         }))
     }
 
-    /// A checkpoint of the task that the student is writing, if `test` is not of that task and was not asked for.
+    /// A checkpoint of the task that the student is writing, if `test` is not of that task.
     fn task_beside(&self, test: &Test) -> Option<&'a Test> {
-        let is_incidental = self.guide.follows_course() || self.guide.saved().has_ever_passed(&test.id);
-        self.screen.task.filter(|task| {
-            is_incidental && (task.stage(), owning_task(task)) != (test.stage(), owning_task(test))
-        })
+        self.screen.task.filter(|task| owning_task(task) != owning_task(test))
     }
 
     /// The book's sections for `test` and for the task being written. The one more likely to hold the cause comes
@@ -277,7 +264,7 @@ impl<'a> Session<'a> {
     }
 
     fn hint(&self, request: Request<'_>) -> Result<String, Error> {
-        hint::next(self.catalog, self.kit, self.guide.saved(), request, Interface::Watch)
+        hint::next(self.catalog, self.kit, &self.guide.work().latest, request, Interface::Watch)
     }
 
     /// Starts a command. A search that is still running is only shown again.
@@ -299,7 +286,7 @@ impl<'a> Session<'a> {
     fn keys(&self) -> String {
         let can_search = self.position().is_some_and(|test| SEARCH_STAGES.contains(&test.stage()));
         let search = if can_search { "  s search" } else { "" };
-        let course = if self.guide.has_left_course() { "  n course" } else { "" };
+        let course = if self.guide.work().choice() == Choice::default() { "" } else { "  n course" };
         format!("h hint  t task  d debug{search}  b book  l list{course}  q quit")
     }
 
@@ -369,7 +356,6 @@ impl<'a> Session<'a> {
         self.scroll = self.scroll.min(text.lines().count().saturating_sub(self.height));
         Dashboard {
             catalog: self.catalog,
-            saved: self.guide.saved(),
             stage,
             screen: &self.screen,
             progress,
@@ -404,14 +390,13 @@ fn moved<'a>(
 #[cfg(test)]
 mod tests {
     use std::cell::Cell;
-    use std::collections::BTreeSet;
 
     use labgrading::Evidence;
     use labtrace::report::Report;
 
     use super::super::guide::{TestResult, Update};
     use super::*;
-    use crate::run::next_step::Version;
+    use crate::run::next_step::{Version, Work};
     use crate::run::saved_grades::{SavedGrade, SavedGrades};
     use crate::students::sample_catalog;
 
@@ -440,9 +425,9 @@ mod tests {
         let catalog = sample_catalog();
         let folder = tempfile::tempdir().unwrap();
         let kit = Kit::at(folder.path().into(), folder.path().join("target"));
-        let mut guide = Guide::new(&catalog, Vec::new(), BTreeSet::new());
-        guide.save(version(), SavedGrades::default());
-        guide.choose(catalog.test("2a::vote_table"));
+        let mut guide = Guide::new(&catalog);
+        guide.save(Work::new(&catalog, version(), SavedGrades::default()));
+        guide.choose(Choice::default().with_test(catalog.test("2a::vote_table").unwrap()));
         let mut session = Session::new(&catalog, &kit, guide);
         LAYOUTS.set(0);
         session.lay_out = |body, width| {

@@ -2,8 +2,9 @@
 
 use labgrading::{Stage, Test};
 
-use super::Work;
-use crate::kit::prerequisites::END_OF_CORE;
+use super::ranking::last_working_task;
+use super::{Position, Work};
+use crate::kit::prerequisites::{END_OF_CORE, builds_on};
 use crate::run::scenario::SEARCH_STAGES;
 
 /// The number of seeds needed to expose most rare failures.
@@ -12,17 +13,25 @@ const MANY_SEEDS: u64 = 1000;
 /// Where the course ends for a learner who submits nothing.
 const LAST_PAGE: &str = "To check what you have learned, read handouts/src/done.md\n";
 
-impl Work<'_, '_> {
+impl<'a> Work<'a> {
+    /// The stages that the added grades have completed. Mending one that a later stage has left behind is no news.
+    pub(crate) fn completed(&self) -> Vec<&'a Stage> {
+        let is_new = |stage: &Stage| self.changes.improved.contains(&stage.id) && self.is_done(&stage.id);
+        let is_left_behind = |stage: &Stage| {
+            let mut later = self.catalog.stages.iter().filter(|later| builds_on(&later.id, &stage.id));
+            later.any(|later| last_working_task(self.catalog, &self.latest, &later.id) > 0 && !is_new(later))
+        };
+        self.own_stages().filter(|stage| is_new(stage) && !is_left_behind(stage)).collect()
+    }
+
     /// Announces the stage that has just been completed, with its score and follow-up steps. Empty if there is none,
     /// or if the summary of the course takes its place.
     pub(crate) fn completion(&self, suffix: &str) -> String {
-        let is_news =
-            |stage: &&Stage| self.is_complete(stage) && !self.is_given(stage) && !self.is_course_complete();
-        let stages: Vec<&Stage> = self.completed.iter().copied().filter(is_news).collect();
+        let stages = if self.is_course_complete() { Vec::new() } else { self.completed() };
         let Some((stage, earlier)) = stages.split_last() else { return String::new() };
         if let Some(text) = self.missing_seeds(&stages, suffix) {
             // Without a next stage, `finished` says the same.
-            return if self.position().test.is_some() { text } else { String::new() };
+            return if matches!(self.position(), Position::Finished) { String::new() } else { text };
         }
         let id = &stage.id;
         let upper = id.to_uppercase();
@@ -37,13 +46,13 @@ impl Work<'_, '_> {
             "{upper} is complete, with {points} of {points} points. Commit it:\n      \
              {init}git add .\n      git commit -m \"{upper}\"\n"
         );
-        if self.has_answers {
+        if self.version.answers.contains(id) {
             text += &format!("Compare it with the model solution:\n      cargo lab answer {id}\n");
         }
         if SEARCH_STAGES.contains(&id.as_str()) && stage.lab() == "2" {
             text += &format!("Watch your cluster in a browser:\n      cargo lab play{suffix}\n");
         }
-        if self.last.of_stage(id).any(|last| last.passed < MANY_SEEDS) {
+        if self.current.of_stage(id).any(|last| last.passed < MANY_SEEDS) {
             text += &rare_failures(id, suffix);
         }
         if id == END_OF_CORE {
@@ -68,7 +77,7 @@ impl Work<'_, '_> {
         if self.is_course_complete() {
             return self.summary(suffix);
         }
-        if self.version.is_self_study {
+        if !self.version.answers.is_empty() {
             return format!("Every required stage is complete.\n{LAST_PAGE}");
         }
         format!(
@@ -80,7 +89,9 @@ impl Work<'_, '_> {
     /// Says which of these stages have passed only on fewer seeds than the default, if any have.
     fn missing_seeds(&self, stages: &[&Stage], suffix: &str) -> Option<String> {
         let ids = stages.iter().map(|stage| stage.id.as_str());
-        let ids: Vec<&str> = ids.filter(|id| self.last.lacks_seeds(self.catalog, id)).collect();
+        let is_short =
+            |test: &Test| self.current.tests.get(&test.id).is_some_and(|grade| grade.is_short(test));
+        let ids: Vec<&str> = ids.filter(|id| self.catalog.tests_of(id).any(is_short)).collect();
         if ids.is_empty() {
             return None;
         }
@@ -112,7 +123,7 @@ impl Work<'_, '_> {
                     &format!("      lab {}  {:<width$}  {points:>3} points  {names}\n", lab.id, lab.title);
             }
         }
-        if !self.version.is_self_study {
+        if self.version.answers.is_empty() {
             text += "Commit your work, and pack it for submission:\n      cargo lab submit\n";
         }
         if let Some(Stage { id, .. }) = self.own_stages().last() {
@@ -122,30 +133,35 @@ impl Work<'_, '_> {
             text += &cluster_and_quiz(suffix);
         }
         text += "Try Paxos, ZAB, caches, overload and locks:\n      cargo lab experiment\n";
-        if self.version.is_self_study {
+        if !self.version.answers.is_empty() {
             text += LAST_PAGE;
         }
         text
     }
 
-    /// The IDs of the student's stages that have been begun, but that the current files have not passed.
-    fn stages_to_regrade(&self) -> Vec<&str> {
-        let begun = self.own_stages().filter(|stage| self.last.is_begun(&stage.id));
-        begun.filter(|stage| !self.is_complete(stage)).map(|stage| stage.id.as_str()).collect()
+    /// The optional stages whose latest grades do not pass, although those of all that they build on do.
+    pub(crate) fn open_stages(&self) -> Vec<&'a Stage> {
+        let left: Vec<&Stage> =
+            self.own_stages().filter(|stage| !self.latest.is_done(self.catalog, &stage.id)).collect();
+        let is_open =
+            |stage: &&Stage| stage.is_further && !left.iter().any(|other| builds_on(&stage.id, &other.id));
+        left.iter().copied().filter(is_open).collect()
     }
 
-    /// True if the current files have passed all of the stage's tests.
-    fn is_complete(&self, stage: &Stage) -> bool {
-        self.catalog.tests_of(&stage.id).all(|test| !self.last.is_open(&test.id)) && !self.is_old(stage)
+    /// The IDs of the required stages that the current files have not passed.
+    fn stages_to_regrade(&self) -> Vec<&str> {
+        let ids = self.route().into_iter().map(|stage| stage.id.as_str());
+        ids.filter(|id| !self.is_done(id)).collect()
     }
 
     fn is_course_complete(&self) -> bool {
-        self.own_stages().all(|stage| self.is_complete(stage))
+        self.own_stages().all(|stage| self.is_done(&stage.id))
     }
 
     /// The points of those tests that apply to the student's servers.
     fn points(&self, is_meant: impl Fn(&Test) -> bool) -> u32 {
-        let tests = self.catalog.tests.iter().filter(|test| is_meant(test) && self.last.is_judged(&test.id));
+        let tests =
+            self.catalog.tests.iter().filter(|test| is_meant(test) && self.current.is_judged(&test.id));
         tests.map(|test| test.points).sum()
     }
 }

@@ -1,95 +1,156 @@
-//! The student's next step: where they are (`position.rs`), the test to look at within a stage (`choice.rs`), and what to
+//! The student's next step: where they are (`position.rs`), the test to look at within a stage (`ranking.rs`), and what to
 //! say about it (`wording.rs`), or about a finished stage and what follows it (`milestones.rs`).
 
-mod choice;
 mod milestones;
 mod position;
+mod ranking;
 #[cfg(test)]
 mod tests;
 mod version;
 mod wording;
 
+use std::collections::BTreeSet;
+
 use labgrading::{Catalog, Stage, Test};
 
-pub(crate) use self::choice::{
-    choose, failure, is_failure, is_general, responsible_task, starts_task, task_in_progress, teaches,
-};
 pub(crate) use self::milestones::offer_stages;
+pub(crate) use self::position::{Place, Position};
+pub(crate) use self::ranking::{
+    choose, failure, is_failure, is_general, is_task_started, responsible_task, starts_task, task_of, teaches,
+};
 pub(crate) use self::version::Version;
+pub(crate) use self::wording::RUN_THE_TESTS;
 use crate::error::Error;
-use crate::kit::prerequisites::builds_on;
-use crate::kit::{Code, Kit, answers};
-use crate::run::saved_grades::{SavedGrade, SavedGrades, read_note, write_note};
+use crate::kit::choice::Choice;
+use crate::kit::{Code, Kit};
+use crate::run::saved_grades::{self, Changes, SavedGrade, SavedGrades, read_note, write_note};
 
-/// The file that names the test that the student has in view: on the screen of `watch`, or in the last report.
-const FOCUS: &str = "focus.json";
+/// The file that names the last test that was shown: on the screen of `watch`, or as the next step after `test`.
+const SHOWN: &str = "focus.json";
 
-/// Makes `test` the next step of every command, until it passes or the epoch of `saved` ends. With `None`, the grades
-/// alone decide.
-pub(crate) fn set_focus(kit: &Kit, saved: &SavedGrades, test: Option<&Test>) -> Result<(), Error> {
-    write_note(kit, FOCUS, &test.map(|test| (&saved.epoch, &test.id)))
+/// Saves the last test that was shown.
+pub(crate) fn write_shown(kit: &Kit, test: Option<&Test>) -> Result<(), Error> {
+    write_note(kit, SHOWN, &test.map(|test| &test.id))
 }
 
-/// Where a stage's code comes from.
+/// What a stage's results are about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Author {
+pub(crate) enum Origin {
     Student,
+    /// The student's code before an edit.
+    Outdated,
     Kit,
     Answer,
 }
 
-/// The state of the student's work: the latest grades and the current code.
-pub(crate) struct Work<'a, 'g> {
+/// The student's files, their grades, and the student's choice.
+#[derive(Clone)]
+pub(crate) struct Work<'a> {
     catalog: &'a Catalog,
-    last: &'g SavedGrades,
-    version: Version,
-    /// See [`set_focus`].
-    focus: Option<&'a Test>,
-    /// The stages that the student has completed since the last edit, in order.
-    completed: Vec<&'a Stage>,
-    /// True if the kit has answers for the last of them.
-    has_answers: bool,
+    pub(crate) version: Version,
+    /// The labs in which nothing is written yet.
+    skeletons: BTreeSet<String>,
+    /// The grades of exactly these files. Only they decide where the learner is.
+    pub(crate) current: SavedGrades,
+    /// The same, with outdated grades for the tests that have not run since.
+    pub(crate) latest: SavedGrades,
+    /// As it was made; see [`Work::choice`].
+    pub(crate) chosen: Choice,
+    pub(crate) shown: Option<&'a Test>,
+    /// How the grades that have been added differ from the earlier ones.
+    changes: Changes,
 }
 
-impl<'a, 'g> Work<'a, 'g> {
-    pub(crate) fn new(catalog: &'a Catalog, last: &'g SavedGrades, version: Version) -> Self {
-        Work { catalog, last, version, focus: None, completed: Vec::new(), has_answers: false }
-    }
-
-    /// Finds the remaining `todo!`s. `last` contains the latest grades, which are up to date if they match the
-    /// current files of one of `codes`.
-    ///
-    /// # Errors
-    ///
-    /// If the student's files cannot be read.
-    pub(crate) fn read(
-        catalog: &'a Catalog,
-        kit: &Kit,
-        last: &'g SavedGrades,
-        codes: &[Code],
-    ) -> Result<Self, Error> {
-        let focus = match read_note::<Option<(String, String)>>(kit, FOCUS)? {
-            Some((epoch, id)) if epoch == last.epoch && last.needs_work(&id) => catalog.test(&id),
-            _ => None,
+impl<'a> Work<'a> {
+    pub(crate) fn new(catalog: &'a Catalog, version: Version, mut saved: SavedGrades) -> Self {
+        let mut skeletons = version.skeletons.clone().unwrap_or_default();
+        if version.skeletons.is_none() && saved.tests.is_empty() {
+            // Until something is graded, a lab then counts as a skeleton while its first stage has a `todo!`.
+            for lab in &catalog.labs {
+                let first = catalog.stages.iter().find(|stage| stage.lab() == lab.id);
+                if first.is_some_and(|stage| version.todos.iter().any(|todo| todo.is_of(stage))) {
+                    skeletons.insert(lab.id.clone());
+                }
+            }
+        }
+        let mut work = Work {
+            catalog,
+            version,
+            skeletons,
+            current: SavedGrades::default(),
+            latest: SavedGrades::default(),
+            chosen: Choice::default(),
+            shown: None,
+            changes: Changes::default(),
         };
-        let completed: Vec<&Stage> =
-            last.just_completed(kit)?.into_iter().filter_map(|id| catalog.stage(id)).collect();
-        let has_answers = completed.last().is_some_and(|stage| answers::cover(kit, &stage.id));
-        Ok(Work { focus, ..Work::new(catalog, last, Version::read(catalog, kit, codes)?) }
-            .after(completed, has_answers))
+        for test in &catalog.tests {
+            let mut grade = saved.tests.remove(&test.id);
+            let mut is_current = grade.as_ref().is_some_and(|grade| work.version.produced(test.lab(), grade));
+            if !is_current && work.is_untouched(test.lab()) {
+                // The code that got this grade is gone.
+                grade = None;
+            }
+            if grade.is_none() && work.version.answered.contains(&test.id) && !work.is_skeleton(test.lab()) {
+                grade = Some(SavedGrade { is_assumed: true, ..SavedGrade::default() });
+                is_current = work.version.applied.contains(test.lab());
+            }
+            let Some(grade) = grade else { continue };
+            if is_current {
+                work.current.insert(test, grade.clone());
+            }
+            work.latest.insert(test, grade);
+        }
+        work
     }
 
-    /// The same work, just after the student has `completed` these stages.
-    pub(crate) fn after(self, completed: impl IntoIterator<Item = &'a Stage>, has_answers: bool) -> Self {
-        Work { completed: completed.into_iter().collect(), has_answers, ..self }
+    /// Reads the kit. A grade is current if it matches the files of one of `codes`.
+    pub(crate) fn read(catalog: &'a Catalog, kit: &Kit, codes: &[Code]) -> Result<Self, Error> {
+        let work = Work::new(catalog, Version::read(catalog, kit, codes)?, saved_grades::read(kit)?);
+        let shown: serde_json::Value = read_note(kit, SHOWN)?;
+        // An older kit wrote a pair, which ends with the ID.
+        let shown = shown.get(1).unwrap_or(&shown).as_str().and_then(|id| catalog.test(id));
+        Ok(Work { chosen: Choice::read(kit)?, shown, ..work })
     }
 
-    /// Makes the test whose report was just `shown` the focus, unless an earlier stage must be put right first.
-    pub(crate) fn follow_report(&mut self, kit: &Kit, shown: Option<&'a Test>) -> Result<(), Error> {
-        self.focus = shown.filter(|test| {
-            self.own_stages().any(|stage| stage.id == test.stage()) && !self.is_blocked(test.stage())
-        });
-        set_focus(kit, self.last, self.focus)
+    /// Adds a new grade. Returns false if it is of other files, which may have been saved during the build.
+    pub(crate) fn add(&mut self, test: &Test, grade: SavedGrade) -> bool {
+        let is_current = self.version.produced(test.lab(), &grade);
+        if is_current {
+            self.changes.add(&self.latest, test, &grade, &self.version.todos);
+            self.current.insert(test, grade.clone());
+            self.latest.insert(test, grade);
+        }
+        is_current
+    }
+
+    /// What the added grades have changed. A test whose task is not written can only have passed by accident.
+    pub(crate) fn changes(&self) -> Changes {
+        let mut changes = self.changes.clone();
+        let is_written = |test: &Test| ranking::is_written(self.catalog, &self.current, test);
+        changes.red.retain(|id| self.catalog.test(id).is_some_and(is_written));
+        changes
+    }
+
+    pub(crate) fn forget_changes(&mut self) {
+        self.changes = Changes::default();
+    }
+
+    /// What is left of the choice: the parts that the catalogue has, and that do not pass yet.
+    pub(crate) fn choice(&self) -> Choice {
+        let Choice { stage, test } = self.chosen.clone();
+        Choice {
+            stage: stage.filter(|id| !self.is_done(id)),
+            test: test.filter(|id| self.catalog.test(id).is_some() && self.current.is_open(id)),
+        }
+    }
+
+    /// True if the current files pass a stage.
+    pub(crate) fn is_done(&self, stage: &str) -> bool {
+        self.current.is_done(self.catalog, stage)
+    }
+
+    pub(crate) fn is_given(&self, stage: &Stage) -> bool {
+        self.version.given.contains(stage.lab())
     }
 
     /// The stages that are the student's to write.
@@ -97,63 +158,28 @@ impl<'a, 'g> Work<'a, 'g> {
         self.catalog.stages.iter().filter(|stage| !self.is_given(stage))
     }
 
-    /// Those of them with a test that has never passed.
-    pub(crate) fn unwritten_stages(&self) -> Vec<&'a Stage> {
-        self.own_stages().filter(|stage| !self.last.is_written(self.catalog, stage)).collect()
+    fn is_skeleton(&self, lab: &str) -> bool {
+        self.skeletons.contains(lab)
     }
 
-    /// The optional stages that are not written yet, although all that they build on is.
-    pub(crate) fn open_stages(&self) -> Vec<&'a Stage> {
-        let left = self.unwritten_stages();
-        let is_open = |stage: &&Stage| !left.iter().any(|other| builds_on(&stage.id, &other.id));
-        left.iter().copied().filter(|stage| stage.is_further).filter(is_open).collect()
+    /// True if the kit wrote a lab's files, and so knows which tasks they lack.
+    fn is_untouched(&self, lab: &str) -> bool {
+        self.is_skeleton(lab) || self.version.applied.contains(lab)
     }
 
-    pub(crate) fn author(&self, stage: &Stage) -> Author {
-        if self.is_applied(stage) {
-            Author::Answer
+    pub(crate) fn origin(&self, stage: &Stage) -> Origin {
+        let is_answered =
+            self.catalog.tests_of(&stage.id).all(|test| self.version.answered.contains(&test.id));
+        let results =
+            |grades: &SavedGrades| grades.of_stage(&stage.id).filter(|grade| !grade.is_assumed).count();
+        if is_answered && self.version.applied.contains(stage.lab()) {
+            Origin::Answer
         } else if self.is_given(stage) {
-            Author::Kit
+            Origin::Kit
+        } else if results(&self.latest) > results(&self.current) {
+            Origin::Outdated
         } else {
-            Author::Student
+            Origin::Student
         }
     }
-
-    /// True for a stage that the student need not implement. Code from the kit or from an answer qualifies only while
-    /// none of its tests fails.
-    fn is_given(&self, stage: &Stage) -> bool {
-        let is_supplied = self.version.given.contains(stage.lab()) || self.is_applied(stage);
-        self.version.replaced.contains(stage.lab())
-            || (is_supplied && !self.last.of_stage(&stage.id).any(SavedGrade::is_open))
-    }
-
-    fn is_applied(&self, stage: &Stage) -> bool {
-        let mut tests = self.catalog.tests_of(&stage.id).peekable();
-        tests.peek().is_some() && tests.all(|test| self.version.applied.contains(&test.id))
-    }
-
-    /// True if any grade is stale because the files have since changed.
-    pub(crate) fn has_old_grades(&self) -> bool {
-        self.catalog.stages.iter().any(|stage| self.is_old(stage))
-    }
-
-    /// True if one of the stage's tests was last graded on files that have since changed.
-    fn is_old(&self, stage: &Stage) -> bool {
-        let mut grades = self.catalog.tests_of(&stage.id).filter_map(|test| self.last.tests.get(&test.id));
-        grades.any(|last| !self.is_fresh(stage.lab(), last))
-    }
-
-    /// True if a grade matches the current files.
-    fn is_fresh(&self, lab: &str, last: &SavedGrade) -> bool {
-        self.version.produced(lab, last)
-    }
-}
-
-/// The tests of a stage for which the student has work to do.
-pub(crate) fn open_tests<'a>(
-    catalog: &'a Catalog,
-    last: &SavedGrades,
-    stage: &'a Stage,
-) -> impl Iterator<Item = &'a Test> {
-    catalog.tests_of(&stage.id).filter(|test| last.needs_work(&test.id))
 }

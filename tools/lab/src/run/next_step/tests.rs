@@ -1,331 +1,303 @@
-//! Tests of the current stage, and of the text that describes the next step.
+//! Tests of the rule for the learner's place, and of the text that describes the next step.
 
 use labgrading::Class;
 
 use super::*;
 use crate::kit::todos::{Todo, todos_in};
-use crate::students::SourceFile;
-use crate::students::sample_catalog;
+use crate::students::{SourceFile, sample_catalog};
 
-fn last(class: Option<Class>, summary: &str) -> SavedGrade {
+const TEXT: &str = "fn a() {\n    todo!(\"2A: one\")\n}\n// todo!(\"2B: no\")\nfn b() {\n    todo!(\n        \
+                    \"2B: two\"\n    )\n}\nfn c() { todo!(\"2B: three\") }\n";
+
+fn grade(class: Option<Class>, summary: &str) -> SavedGrade {
     SavedGrade {
         source: "now".into(),
         class,
         summary: summary.into(),
-        cause: "labraft/src/raft.rs:80:9".into(),
         seed: class.map(|_| 3),
         passed: 20,
         ..SavedGrade::default()
     }
 }
 
-const TEXT: &str = "fn a() {\n    todo!(\"2A: one\")\n}\n// todo!(\"2B: no\")\nfn b() {\n    todo!(\n        \
-                    \"2B: two\"\n    )\n}\nfn c() { todo!(\"2B: three\") }\n";
-
-fn work<'a>(catalog: &'a Catalog, last: &'a SavedGrades, text: &str) -> Work<'a, 'a> {
-    let todos = todos_in(&SourceFile { path: "raft.rs".into(), text: text.into() });
-    let sources = [("2".to_owned(), vec!["now".to_owned()])].into();
-    Work::new(catalog, last, Version { sources, todos, ..Version::default() })
+fn pass() -> SavedGrade {
+    grade(None, "")
 }
 
-fn with_given<'a>(mut work: Work<'a, 'a>, labs: &[&str]) -> Work<'a, 'a> {
-    work.version.given = labs.iter().map(|&lab| lab.into()).collect();
+fn fail(class: Class) -> SavedGrade {
+    grade(Some(class), "S0 went wrong")
+}
+
+fn stop(todo: &str) -> SavedGrade {
+    grade(Some(Class::NotStarted), &format!("write this next, in raft.rs:1:1: {todo}"))
+}
+
+fn old(grade: SavedGrade) -> SavedGrade {
+    SavedGrade { source: "before".into(), ..grade }
+}
+
+/// Edited files with the `todo!`s of `text`.
+fn version(text: &str) -> Version {
+    Version {
+        sources: ["2", "3", "4"].map(|lab| (lab.to_owned(), vec!["now".to_owned()])).into(),
+        todos: todos_in(&SourceFile { path: "raft.rs".into(), text: text.into() }),
+        skeletons: Some([].into()),
+        ..Version::default()
+    }
+}
+
+/// Each grade is for the tests that a list of names selects. Later ones replace earlier ones.
+fn saved(catalog: &Catalog, grades: &[(&str, SavedGrade)]) -> SavedGrades {
+    let mut saved = SavedGrades::default();
+    for (names, grade) in grades {
+        let names: Vec<String> = names.split(' ').map(String::from).collect();
+        for test in catalog.select(&names).unwrap() {
+            saved.tests.insert(test.id.clone(), grade.clone());
+        }
+    }
+    saved
+}
+
+fn work<'a>(catalog: &'a Catalog, text: &str, grades: &[(&str, SavedGrade)]) -> Work<'a> {
+    Work::new(catalog, version(text), saved(catalog, grades))
+}
+
+fn choosing<'a>(stage: &str, work: Work<'a>) -> Work<'a> {
+    Work { chosen: Choice::of_stage(stage), ..work }
+}
+
+/// The same work, just after these stages have passed on this many seeds.
+fn after<'a>(stages: &[&str], passed: u64, mut work: Work<'a>) -> Work<'a> {
+    for test in work.catalog.tests.iter().filter(|test| stages.contains(&test.stage())) {
+        work.add(test, SavedGrade { passed, ..pass() });
+    }
     work
 }
 
-#[test]
-fn the_place_is_found_again_after_lines_have_moved() {
-    let (catalog, grades) = (sample_catalog(), SavedGrades::default());
-    let test = catalog.test("2b::start_appends").unwrap();
-    let work = work(&catalog, &grades, TEXT);
-    assert_eq!(work.version.todos.iter().map(|todo| todo.line).collect::<Vec<_>>(), [2, 6, 10]);
-    let reached = last(Some(Class::NotStarted), "write this next, in raft.rs:1:1: 2B: three");
-    assert_eq!(work.todo_of(test, Some(&reached)).unwrap().line, 10);
-    assert_eq!(work.todo_of(test, None).unwrap().line, 6);
+fn next<'a>(work: &Work<'a>) -> &'a str {
+    work.place().map_or("", |place| &place.test.id)
 }
 
 #[test]
-fn a_todo_that_names_no_stage_is_shown_where_a_test_reached_it() {
-    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
-    let reached = last(Some(Class::NotStarted), "write this next, in raft.rs:7:9: the loop");
-    grades.tests.insert("2a::vote_table".into(), SavedGrade { is_line: true, ..reached });
-    let text = work(&catalog, &grades, "todo!(\"the loop\")").describe("");
-    assert!(text.contains("\n      raft.rs:7:9: the loop\n      cargo lab test 2a\n"), "{text}");
+fn the_first_required_stage_with_a_failure_comes_first_whatever_has_not_run() {
+    let catalog = sample_catalog();
+    let wrong = || fail(Class::Safety);
+    let both = [("2a", pass()), ("2a::re_election 2b::resends 2e", wrong())];
+    assert_eq!(next(&work(&catalog, "", &both)), "2a::re_election");
+    let text = work(&catalog, TEXT, &[("2a", old(wrong())), ("2b::resends", wrong())]).describe("");
+    assert!(text.starts_with("Next: 2b::resends, task 5 ") && !text.contains("2B: two"), "{text}");
+    assert!(text.ends_with("replay 2b::resends --seed 3\n      cargo lab hint 2b::resends\n"), "{text}");
 }
 
 #[test]
-fn nobody_is_sent_to_a_raft_that_is_replaced() {
-    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
-    for test in catalog.tests_of("2d") {
-        grades.tests.insert(test.id.clone(), last(None, ""));
-    }
-    grades.tests.insert("2a::re_election".into(), last(Some(Class::Liveness), "nothing came"));
-    let mut work = work(&catalog, &grades, "");
-    work.version.replaced.insert("2".into());
-    let text = work.describe(" --raft reference");
+fn without_current_grades_only_the_last_shown_test_or_a_skeleton_is_named() {
+    let catalog = sample_catalog();
+    let grades = [("2a 2b", old(pass())), ("2b::resends", old(fail(Class::Safety)))];
+    let mut edited = work(&catalog, TEXT, &grades);
+    assert_eq!(edited.describe(""), format!("{RUN_THE_TESTS}\n"));
+    edited.shown = catalog.test("2b::resends");
+    assert!(edited.describe("").contains("2b::resends, task 5 of handouts/src/2b-log.md\n      Outdated: "));
+
+    let skeleton = Version { skeletons: Some(["2".into()].into()), ..version(TEXT) };
+    let restored = Work { shown: edited.shown, ..Work::new(&catalog, skeleton, saved(&catalog, &grades)) };
+    let text = choosing("2b", restored.clone()).describe("");
     assert!(
-        text.starts_with("Next: 3a::") && text.ends_with("cargo lab test 3a --raft reference\n"),
+        text.starts_with("Next: 2a::vote_table, task 1 ") && text.contains("raft.rs:2: 2A: one"),
         "{text}"
     );
+    assert!(restored.latest.tests.is_empty());
 }
 
 #[test]
-fn the_earliest_task_comes_first() {
+fn after_a_stage_the_next_one_is_named_and_its_task_only_in_a_skeleton() {
     let catalog = sample_catalog();
-    let mut grades = SavedGrades::default();
-    for test in catalog.tests_of("2a") {
-        grades.tests.insert(test.id.clone(), last(None, ""));
-    }
-    let test = work(&catalog, &grades, TEXT).position().test.unwrap();
-    assert_eq!((test.stage(), test.task), ("2b", Some(1)));
-    for test in catalog.tests_of("2b") {
-        grades.tests.insert(test.id.clone(), last(None, ""));
-    }
-    grades.tests.insert("2b::resends".into(), last(Some(Class::Liveness), "nothing came"));
-    let text = work(&catalog, &grades, TEXT).describe("");
-    assert!(text.starts_with("Next: 2b::resends, task"), "{text}");
-    assert!(
-        !text.contains("2B: two"),
-        "a `todo!` that the test has not reached belongs to another task: {text}"
+    let text = work(&catalog, "", &[("2b", pass())]).describe("");
+    assert!(text.starts_with("Next: 2C persistence, in ") && text.ends_with("cargo lab test 2c\n"), "{text}");
+    let version = Version { skeletons: Some(["3".into()].into()), ..version("") };
+    assert_eq!(
+        next(&Work::new(&catalog, version.clone(), saved(&catalog, &[("2d", pass())]))),
+        "3a::client_finds_leader"
     );
-    assert!(text.contains("\n      cargo lab replay 2b::resends --seed 3\n"), "{text}");
-    assert!(text.contains("\n      cargo lab hint 2b::resends\n"), "{text}");
+    assert_eq!(next(&Work::new(&catalog, version, SavedGrades::default())), "");
 }
 
 #[test]
-fn the_first_stage_that_is_not_complete_comes_first_whatever_the_todos_say() {
+fn only_a_broken_checkpoint_of_a_prerequisite_comes_before_the_chosen_stage() {
     let catalog = sample_catalog();
-    let mut grades = SavedGrades::default();
-    let old = SavedGrade { source: "before".into(), ..last(Some(Class::Liveness), "nothing came") };
-    for test in catalog.tests_of("2a") {
-        grades.tests.insert(test.id.clone(), last(None, ""));
-    }
-    grades.tests.insert("2a::re_election".into(), old);
-    let next = |grades: &SavedGrades| work(&catalog, grades, "todo!(\"2C: all\")").describe("");
-    assert!(next(&grades).starts_with("Next: 2a::re_election, "));
-    assert!(next(&grades).contains("It failed before your last edit.\n      cargo lab test 2a\n"));
-    grades.tests.insert("2b::resends".into(), last(Some(Class::Liveness), "nothing came"));
-    assert!(next(&grades).contains("Next: 2b::resends, "), "a new failure comes before an old one");
-}
-
-#[test]
-fn results_from_older_code_complete_nothing() {
-    let (mut catalog, mut grades) = (sample_catalog(), SavedGrades::default());
-    let old = SavedGrade { source: "before".into(), ..last(None, "") };
-    grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
-    grades.tests.insert("2a::re_election".into(), old.clone());
-    assert!(work(&catalog, &grades, "").describe("").starts_with("Next: 2b::"));
-    catalog.stages.iter_mut().for_each(|stage| stage.is_further = stage.id != "2a");
-    let text = work(&catalog, &grades, "").describe("");
-    assert!(!text.contains("complete") && text.ends_with("Next: cargo lab test 2a\n"), "{text}");
-    grades.tests.insert("2a::re_election".into(), last(None, ""));
-    // A test that is no longer in the catalogue can never be graded again.
-    grades.tests.insert("2a::removed".into(), old);
-    assert!(work(&catalog, &grades, "").describe("").starts_with("Every required stage is complete."));
-}
-
-#[test]
-fn every_command_follows_the_test_that_watch_shows() {
-    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
-    for id in ["2a::vote_table", "2b::resends"] {
-        grades.tests.insert(id.into(), last(Some(Class::Liveness), "nothing came"));
-    }
-    let work = Work { focus: catalog.test("2b::resends"), ..work(&catalog, &grades, "") };
-    assert!(work.describe("").starts_with("Next: 2b::resends, "));
-}
-
-#[test]
-fn a_todo_that_has_been_replaced_is_not_mistaken_for_the_next_one() {
-    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
-    let test = catalog.test("2b::start_appends").unwrap();
-    let reached = last(Some(Class::NotStarted), "write this next, in raft.rs:1:1: 2B: two");
-    grades.tests.insert(test.id.clone(), SavedGrade { source: "before".into(), ..reached });
-    assert!(work(&catalog, &grades, TEXT).guidance(test).contains("raft.rs:6\n"));
-    assert!(!work(&catalog, &grades, "todo!(\"2B: three\")").guidance(test).contains("todo!"));
-}
-
-#[test]
-fn an_optional_stage_that_was_begun_comes_before_the_rest_of_the_course() {
-    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
-    for test in catalog.tests.iter().filter(|test| test.lab() == "2" && test.stage() != "2e") {
-        grades.tests.insert(test.id.clone(), last(None, ""));
-    }
-    let next =
-        |grades: &SavedGrades| work(&catalog, grades, "").position().stage.map(|stage| stage.id.clone());
-    assert_eq!(next(&grades).as_deref(), Some("3a"));
-    grades.tests.insert("2e::lets_go".into(), last(Some(Class::NotStarted), "write this next"));
-    assert_eq!(next(&grades).as_deref(), Some("2e"));
-}
-
-#[test]
-fn a_stage_that_another_one_needs_comes_first() {
-    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
-    for test in catalog.tests.iter().filter(|test| !["2e", "3c"].contains(&test.stage())) {
-        grades.tests.insert(test.id.clone(), last(None, ""));
-    }
-    let reached = "write this next, in labraft/src/raft.rs: 2E: `read_index`";
-    grades.tests.insert("3c::read_speed".into(), last(Some(Class::NotStarted), reached));
-    let next =
-        |grades: &SavedGrades| work(&catalog, grades, "").position().stage.map(|stage| stage.id.clone());
-    assert_eq!(next(&grades).as_deref(), Some("2e"));
-    for test in catalog.tests_of("2e") {
-        grades.tests.insert(test.id.clone(), last(None, ""));
-    }
-    assert_eq!(next(&grades).as_deref(), Some("3c"));
-}
-
-#[test]
-fn a_raft_that_came_with_the_kit_counts_as_complete() {
-    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
-    let next =
-        |grades: &SavedGrades| with_given(work(&catalog, grades, "todo!(\"3A: all\")"), &["2"]).describe("");
-    assert!(next(&grades).starts_with("Next: 3a::"));
-    grades.tests.insert("2b::resends".into(), last(Some(Class::Liveness), "nothing came"));
-    assert!(next(&grades).starts_with("Next: 2b::resends"));
-}
-
-#[test]
-fn a_completed_stage_offers_the_comparison_only_in_a_kit_with_answers() {
-    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
-    grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
-    for has_answers in [false, true] {
-        let work = work(&catalog, &grades, "").after(catalog.stage("2a"), has_answers);
-        assert_eq!(work.completion("").contains("cargo lab answer 2a\n"), has_answers);
-    }
-}
-
-#[test]
-fn the_stage_that_was_just_completed_is_named_with_its_score() {
-    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
-    for test in ["2a", "2b", "2c", "3a"].into_iter().flat_map(|stage| catalog.tests_of(stage)) {
-        grades.tests.insert(test.id.clone(), last(None, ""));
-    }
-    // The next stage has already run, and has failed.
-    grades
-        .tests
-        .insert(catalog.tests_of("2d").next().unwrap().id.clone(), last(Some(Class::Safety), "wrong"));
-    let text = |grades: &SavedGrades, completed| {
-        let mut work = work(&catalog, grades, "").after(catalog.stage(completed), false);
-        work.version.sources.insert("3".into(), vec!["now".into()]);
-        work.describe("")
+    let with = |id, class| {
+        let grades = [("2a 2b 2c 2d", pass()), ("3a", stop("3A: all")), (id, fail(class))];
+        choosing("3a", work(&catalog, "", &grades))
     };
-    let points: u32 = catalog.tests_of("3a").map(|test| test.points).sum();
-    let announced = text(&grades, "3a");
-    assert!(
-        announced.starts_with(&format!("3A is complete, with {points} of {points} points.")),
-        "{announced}"
-    );
-    assert!(announced.contains("\nNext: 2d::") && !announced.contains("2C"), "{announced}");
-    assert!(text(&grades, "none").starts_with("Next: 2d::"));
-    // More seeds have found a failure since.
-    grades
-        .tests
-        .insert(catalog.tests_of("3a").next().unwrap().id.clone(), last(Some(Class::Safety), "wrong"));
-    assert!(text(&grades, "3a").starts_with("Next: 2d::"));
+    assert_eq!(next(&with("2b::resends", Class::Liveness)), "2b::resends");
+    for (id, class) in [
+        ("2b::resends", Class::Performance),
+        ("2b::resends", Class::Contract),
+        ("2b::backup", Class::Safety),
+        ("2d::snapshot_cuts_log", Class::Safety),
+    ] {
+        let text = with(id, class).describe("");
+        assert!(text.starts_with(&format!("Also failing: {id}\nNext: 3a::client_finds_leader")), "{text}");
+    }
 }
 
 #[test]
-fn a_failure_beside_a_todo_is_stated_in_a_started_task_until_the_next_edit() {
-    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
-    let test = catalog.test("2a::vote_table").unwrap();
-    for (source, is_regression, is_stated) in
-        [("now", true, true), ("before", true, false), ("now", false, false)]
+fn a_failure_that_may_wait_says_how_to_go_on() {
+    let catalog = sample_catalog();
+    for (id, class, may_wait) in [
+        ("2b::resends", Class::Contract, true),
+        ("2b::backup", Class::Safety, true),
+        ("2b::resends", Class::Safety, false),
+    ] {
+        let text = work(&catalog, "", &[("2a 2b 2c", pass()), (id, fail(class))]).describe("");
+        assert_eq!(
+            text.starts_with("To leave this for later: cargo lab watch 2d\nNext: 2b::"),
+            may_wait,
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn a_choice_ends_when_it_passes() {
+    let catalog = sample_catalog();
+    let mut work = work(&catalog, "", &[("2a 2b 2c 2d", pass()), ("2e 3a", fail(Class::Safety))]);
+    assert_eq!(next(&work), "3a::client_finds_leader");
+    let test = catalog.test("2e::lets_go").unwrap();
+    work.chosen = Choice::default().with_test(test);
+    assert_eq!(next(&work), test.id);
+    work.add(test, pass());
+    assert_eq!((next(&work), work.choice()), ("2e::tells_commit_index", Choice::of_stage("2e")));
+    let work = after(&["2e"], 20, work);
+    assert_eq!((next(&work), work.choice()), ("3a::client_finds_leader", Choice::default()));
+    assert_eq!(choosing("9z", work).choice(), Choice::default());
+}
+
+#[test]
+fn a_later_stages_todo_counts_for_that_stage_unless_the_own_is_unfinished() {
+    let catalog = sample_catalog();
+    let grades = [("2a 2b", stop("2B: two"))];
+    assert_eq!(next(&work(&catalog, "todo!(\"2B: two\")", &grades)), "2b::start_appends");
+    let text = work(&catalog, TEXT, &grades).describe("");
+    assert!(text.starts_with("Next: 2a::vote_table") && text.contains("raft.rs:1:1: 2B: two"), "{text}");
+    assert_eq!(next(&work(&catalog, "", &[("2a", stop("2E: optional"))])), "2a::vote_table");
+}
+
+#[test]
+fn a_panic_in_a_later_tasks_test_leaves_the_task_as_it_is() {
+    let catalog = sample_catalog();
+    let panic = SavedGrade { rule: Some("NO_PANIC".into()), ..fail(Class::Safety) };
+    let text = work(&catalog, "", &[("2b", stop("2B: two")), ("2b::backs_up", panic)]).describe("");
+    assert!(text.starts_with("Next: 2b::backs_up, task 1 ") && text.ends_with("cargo lab hint\n"), "{text}");
+}
+
+#[test]
+fn a_todo_is_found_again_after_lines_have_moved_and_never_guessed_in_edited_files() {
+    let catalog = sample_catalog();
+    let test = catalog.test("2b::start_appends").unwrap();
+    let place = |text, grades: &[_]| work(&catalog, text, grades).blocking_todo(test).map(|(place, _)| place);
+    let grades = [("2b", old(stop("2B: three")))];
+    assert_eq!(place(TEXT, &grades).unwrap(), "raft.rs:10");
+    assert_eq!([place("todo!(\"2B: two\")", &grades), place(TEXT, &[])], [None, None]);
+}
+
+#[test]
+fn a_stage_with_several_files_begins_in_the_one_that_it_names() {
+    let catalog = sample_catalog();
+    let todo = |name| Todo { path: format!("labshard/src/{name}.rs"), line: 1, text: "4B: all".into() };
+    let todos = vec![todo("controller"), todo("shards")];
+    let work = Work::new(
+        &catalog,
+        Version { todos, skeletons: Some(["4".into()].into()), ..version("") },
+        SavedGrades::default(),
+    );
+    assert_eq!(
+        work.blocking_todo(catalog.tests_of("4b").next().unwrap()).unwrap().0,
+        "labshard/src/shards.rs:1"
+    );
+}
+
+#[test]
+fn a_failure_beside_a_todo_is_stated_only_in_a_started_task() {
+    let catalog = sample_catalog();
+    let reached = SavedGrade { notes: vec!["S0 did not reply".into()], ..stop("2A: one") };
+    for (passing, is_stated) in [("2a::vote_table 2a::old_leader_rejected", true), ("2a::vote_table", false)]
     {
-        let reached = last(Some(Class::NotStarted), "write this next, in raft.rs:2:5: 2A: one");
-        let notes = vec!["S0 did not reply".into()];
-        grades.forget(&test.id);
-        if is_regression {
-            grades.note_as_written(&test.id);
-        }
-        grades.tests.insert(test.id.clone(), SavedGrade { source: source.into(), notes, ..reached });
-        let work = work(&catalog, &grades, TEXT);
-        for text in [work.describe(""), work.guidance(test)] {
+        let work = work(&catalog, TEXT, &[("2a", reached.clone()), (passing, pass())]);
+        for text in [work.describe(""), work.guidance(work.place().unwrap())] {
             assert!(text.contains("2A: one") && text.contains("S0 did not reply") == is_stated, "{text}");
         }
     }
 }
 
 #[test]
-fn the_next_step_follows_the_report_and_names_no_hints_about_another_rule() {
-    let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
-    for id in ["2a::vote_table", "2a::counts_votes"] {
-        let panic = SavedGrade { rule: Some("NO_PANIC".into()), ..last(Some(Class::Safety), "S0 panicked") };
-        grades.tests.insert(id.into(), panic);
-    }
-    let folder = tempfile::tempdir().unwrap();
-    let kit = Kit::at(folder.path().into(), folder.path().join("target"));
-    for (shown, next) in [
-        ("none", "2a::vote_table"),
-        ("2a::counts_votes", "2a::counts_votes"),
-        ("2b::resends", "2a::vote_table"),
-    ] {
-        let mut work = work(&catalog, &grades, "");
-        work.follow_report(&kit, catalog.test(shown)).unwrap();
-        let text = work.describe("");
-        assert!(text.ends_with(&format!("{next} --seed 3\n      cargo lab hint\n")), "{text}");
-    }
-}
-
-#[test]
-fn a_fresh_failure_comes_before_a_new_task_although_earlier_stages_are_ungraded() {
+fn a_lab_that_is_given_is_skipped_and_its_stages_are_not_offered() {
     let catalog = sample_catalog();
-    let broken = catalog.test("3a::repeated_request_once").unwrap();
-    for has_passed_before in [true, false] {
-        let mut grades = SavedGrades::default();
-        for test in catalog.tests_of("3a").chain(catalog.tests_of("4a")) {
-            if has_passed_before || test.id != broken.id {
-                grades.insert(&catalog, test, last(None, ""));
-            }
-        }
-        grades.insert(&catalog, broken, last(Some(Class::Safety), "applied twice"));
-        let mut work = work(&catalog, &grades, "todo!(\"4B: all\")");
-        work.version.sources.insert("3".into(), vec!["now".into()]);
-        assert_eq!(work.position().test.unwrap().id, broken.id);
-    }
+    let mut work = work(&catalog, "", &[("2b::resends 3a", fail(Class::Safety))]);
+    work.version.given.insert("2".into());
+    assert_eq!(next(&work), "3a::client_finds_leader");
+    let text = after(&["3a", "3b"], 20, work).describe(" --raft reference");
+    assert!(text.ends_with("cargo lab test 4a --raft reference\n") && !text.contains("2E"), "{text}");
 }
 
 #[test]
-fn git_init_comes_before_the_first_commit() {
+fn results_from_older_code_complete_nothing() {
     let catalog = sample_catalog();
-    let mut grades = SavedGrades::default();
-    grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
-    let mut work = work(&catalog, &grades, "").after(catalog.stage("2a"), false);
-    assert!(work.completion("").contains("Commit it:\n      git add .\n"));
-    work.version.needs_git_init = true;
-    assert!(work.completion("").contains("Commit it:\n      git init\n      git add .\n"));
+    let all = ("2a 2b 2c 2d 3a 3b", pass());
+    let work_of = |grades: &[_]| work(&catalog, "", grades);
+    let outdated = work_of(&[all.clone(), ("2a::re_election", old(pass()))]);
+    let text = outdated.describe("");
+    assert!(!text.contains("complete") && text.ends_with("Next: cargo lab test 2a\n"), "{text}");
+    assert_eq!(outdated.origin(&catalog.stages[0]), Origin::Outdated);
+    assert!(work_of(&[all]).describe("").starts_with("Every required stage is complete."));
 }
 
 #[test]
-fn a_stage_with_several_files_begins_in_the_one_that_it_names() {
-    let (catalog, grades) = (sample_catalog(), SavedGrades::default());
-    let todo = |name| Todo { path: format!("labshard/src/{name}.rs"), line: 1, text: "4B: all".into() };
-    let mut work = work(&catalog, &grades, "");
-    work.version.todos = vec![todo("controller"), todo("shards")];
-    assert_eq!(work.todo_of(catalog.tests_of("4b").next().unwrap(), None), Some(&todo("shards")));
-}
+fn a_stage_that_was_just_completed_is_announced_with_what_this_kit_offers() {
+    let catalog = sample_catalog();
+    let mut done = after(&["2a", "2b"], 20, work(&catalog, "", &[]));
+    let points: u32 = catalog.tests_of("2b").map(|test| test.points).sum();
+    let text = done.completion("");
+    let start = format!(
+        "Now complete: 2A.\n2B is complete, with {points} of {points} points. Commit it:\n      git add"
+    );
+    assert!(text.starts_with(&start) && !text.contains("cargo lab answer"), "{text}");
+    done.version.needs_git_init = true;
+    done.version.answers.insert("2b".into());
+    let text = done.completion("");
+    assert!(
+        text.contains("Commit it:\n      git init\n") && text.contains("cargo lab answer 2b\n"),
+        "{text}"
+    );
 
-#[test]
-fn optional_stages_are_not_begun_by_an_edit_nor_offered_if_they_are_given() {
-    let (mut catalog, mut grades) = (sample_catalog(), SavedGrades::default());
-    catalog.stages.iter_mut().for_each(|stage| stage.is_further = stage.id != "2a");
-    grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
-    let work = with_given(work(&catalog, &grades, ""), &["2", "3"]);
-    assert!(work.position().stage.is_none());
-    let text = work.describe("");
-    assert!(text.ends_with("optional stage:\n      4A sharding  cargo lab test 4a\n"), "{text}");
+    let earlier = [("2a 2b", old(pass()))];
+    assert_eq!(after(&["2b"], 20, work(&catalog, "", &earlier)).completion(""), "");
+    let broken = [earlier[0].clone(), ("2a::re_election", old(fail(Class::Safety)))];
+    assert_eq!(after(&["2a"], 20, work(&catalog, "", &broken)).completion(""), "", "2B is under way");
 }
 
 #[test]
 fn a_stage_is_not_complete_on_too_few_seeds() {
     let catalog = sample_catalog();
-    let mut grades = SavedGrades::default();
-    let mut after = |passed| {
-        for test in catalog.tests_of("2a") {
-            grades.insert(&catalog, test, SavedGrade { passed, ..last(None, "") });
-        }
-        work(&catalog, &grades, "").after(catalog.stage("2a"), false).describe("")
-    };
-    assert!(after(2).starts_with("2A passed, but on fewer seeds than the default."));
-    assert!(after(100).starts_with("2A is complete"));
-    assert!(after(2).starts_with("2A is complete"), "the same code has passed on more");
+    let short = after(&["2a"], 2, work(&catalog, "", &[]));
+    assert!(short.describe("").starts_with("2A passed, but on fewer seeds than the default."));
+    let full = after(&["2a"], 100, Work::new(&catalog, version(""), short.latest));
+    assert!(full.describe("").starts_with("2A is complete"));
+    assert!(
+        after(&["2a"], 2, full).describe("").starts_with("2A is complete"),
+        "the same code has passed on more"
+    );
+}
+
+#[test]
+fn an_applied_answer_is_done_without_points_for_exactly_its_files() {
+    let catalog = sample_catalog();
+    let mut version = version("");
+    version.answered = catalog.tests_of("2a").map(|test| test.id.clone()).collect();
+    let edited = Work::new(&catalog, version.clone(), SavedGrades::default());
+    assert_eq!((next(&edited), edited.is_done("2a")), ("", false));
+    version.applied.insert("2".into());
+    let applied = Work::new(&catalog, version, saved(&catalog, &[("2a 2b", old(fail(Class::Safety)))]));
+    assert_eq!((next(&applied), applied.origin(&catalog.stages[0])), ("2b::start_appends", Origin::Answer));
+    assert!(!applied.current.has_passed("2a::vote_table"));
+    assert_eq!(after(&["2a"], 20, applied).completion(""), "");
 }

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use labgrading::{Catalog, Lab};
+use labgrading::Catalog;
 
 use crate::error::Error;
+use crate::kit::applied::{self, hashes};
 use crate::kit::todos::{self, Todo, was_shipped_complete};
-use crate::kit::{Code, Kit, answers, applied};
+use crate::kit::{Code, Kit, answers, pristine};
 use crate::run::saved_grades::SavedGrade;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -15,60 +16,51 @@ pub(crate) struct Version {
     pub(crate) sources: BTreeMap<String, Vec<String>>,
     /// The `todo!`s of all stages.
     pub(crate) todos: Vec<Todo>,
-    /// The labs whose code came with the kit.
+    /// The labs whose code came with the kit, or is replaced, as with `--raft reference`.
     pub(crate) given: BTreeSet<String>,
-    /// The labs whose code is entirely replaced, as with `--raft reference`.
-    pub(crate) replaced: BTreeSet<String>,
-    /// The tests whose code is from `answer --apply`, in the labs that have not been edited since.
+    /// The labs that are just their skeletons. `None` if the kit has no copy of those, as in the staff's repository.
+    pub(crate) skeletons: Option<BTreeSet<String>>,
+    /// The labs that are just as `answer --apply` left them, like those below.
     pub(crate) applied: BTreeSet<String>,
-    /// Those of them for which the labs below are unchanged too, so that no edit can have broken them.
-    pub(crate) unaffected: BTreeSet<String>,
+    /// The tests that the last answer to each lab passed. That is outdated unless the lab is in `applied`.
+    pub(crate) answered: BTreeSet<String>,
+    /// The stages for which the kit has answers. A kit with any is for self-study.
+    pub(crate) answers: BTreeSet<String>,
     /// True if the kit is in no Git repository.
     pub(crate) needs_git_init: bool,
-    /// True in a kit with answers, whose work nobody collects.
-    pub(crate) is_self_study: bool,
 }
 
 impl Version {
     /// Reads the current files.
     pub(crate) fn read(catalog: &Catalog, kit: &Kit, codes: &[Code]) -> Result<Version, Error> {
-        let todos = todos::remaining(kit)?;
-        let sources = |lab: &Lab| {
-            let sources =
-                codes.iter().map(|&code| kit.source(code, &lab.id)).collect::<Result<_, Error>>()?;
-            Ok((lab.id.clone(), sources))
+        let released = pristine::read(kit.root()).ok();
+        let mut version = Version {
+            todos: todos::remaining(kit)?,
+            answers: answers::stages(kit),
+            needs_git_init: !kit.root().ancestors().any(|folder| folder.join(".git").exists()),
+            ..Version::default()
         };
-        let labs_where = |condition: &dyn Fn(&Lab) -> bool| {
-            catalog.labs.iter().filter(|lab| condition(lab)).map(|lab| lab.id.clone()).collect()
-        };
-        let records = applied::read(kit)?;
-        let mut applied = BTreeSet::new();
-        let mut unaffected = BTreeSet::new();
         let mut files = BTreeMap::new();
         for lab in &catalog.labs {
-            if records.values().any(|record| record.files.contains_key(&lab.id)) {
-                files.insert(&lab.id, applied::hashes(&applied::read_lab(kit, lab)?));
+            let id = &lab.id;
+            let sources = codes.iter().map(|&code| kit.source(code, id)).collect::<Result<_, Error>>()?;
+            version.sources.insert(id.clone(), sources);
+            files.insert(id, hashes(&applied::read_lab(kit, lab)?));
+            let is_replaced = codes.iter().all(|code| code.given_for(lab).is_some());
+            if is_replaced || was_shipped_complete(kit, lab, &version.todos) {
+                version.given.insert(id.clone());
+            } else if let Some(released) = &released {
+                let is_skeleton = files[id] == hashes(&applied::skeletons(released, lab));
+                version.skeletons.get_or_insert_default().extend(is_skeleton.then(|| id.clone()));
             }
         }
-        for (lab, record) in &records {
-            let is_unchanged = |lab: &String| record.files.get(lab) == files.get(lab);
-            if is_unchanged(lab) {
-                applied.extend(record.tests.iter().cloned());
+        for (lab, record) in applied::read(kit)? {
+            if record.files.iter().all(|(lab, hashes)| files.get(lab) == Some(hashes)) {
+                version.applied.insert(lab);
             }
-            if record.files.keys().all(is_unchanged) {
-                unaffected.extend(record.tests.iter().cloned());
-            }
+            version.answered.extend(record.tests);
         }
-        Ok(Version {
-            applied,
-            unaffected,
-            needs_git_init: !kit.root().ancestors().any(|folder| folder.join(".git").exists()),
-            sources: catalog.labs.iter().map(sources).collect::<Result<_, Error>>()?,
-            given: labs_where(&|lab| was_shipped_complete(kit, lab, &todos)),
-            replaced: labs_where(&|lab| codes.iter().all(|code| code.given_for(lab).is_some())),
-            is_self_study: answers::are_in(kit),
-            todos,
-        })
+        Ok(version)
     }
 
     /// True if a test of `lab` got this grade on this version.

@@ -1,123 +1,131 @@
 //! Describes the next step, for `cargo lab`, `cargo lab test` and `cargo lab watch`.
 
-use std::fmt::Write as _;
+use labgrading::{Stage, Test};
 
-use labgrading::{Class, Test};
-
-use super::{Work, teaches};
+use super::{Place, Position, Work, failure, is_task_started, teaches};
 use crate::kit::tasks::owning_task;
-use crate::kit::todos::Todo;
-use crate::run::saved_grades::SavedGrade;
 
-impl Work<'_, '_> {
+/// What to say if the learner's place is unknown.
+pub(crate) const RUN_THE_TESTS: &str =
+    "Your current code has not been graded. Run `cargo lab watch` or `cargo lab test`.";
+
+impl Work<'_> {
     /// Describes the next step. `suffix` is appended to commands, to select code that is not graded by default.
     pub(crate) fn describe(&self, suffix: &str) -> String {
-        let mut text = self.completion(suffix);
-        let Some(test) = self.position().test else {
-            return text + &self.finished(suffix) + &self.optional_stages(suffix);
+        let step = match self.position() {
+            Position::At(place) => self.step(place, suffix),
+            Position::Ungraded(_) if self.current.tests.is_empty() => format!("{RUN_THE_TESTS}\n"),
+            Position::Ungraded(Stage { id, title, chapter, .. }) => format!(
+                "Next: {} {title}, in {chapter}\n      cargo lab test {id}{suffix}\n",
+                id.to_uppercase()
+            ),
+            Position::Finished => self.finished(suffix) + &self.optional_stages(suffix),
         };
-        let stage = self.catalog.stage(test.stage()).expect("every test has a stage");
-        let mut put = |line: &str| writeln!(text, "{line}").expect("writing to a String cannot fail");
-        put(&self.heading(test));
-        let remembered = self.last.tests.get(&test.id);
-        match (remembered, self.todo_of(test, remembered)) {
-            (Some(last @ SavedGrade { class: Some(class), seed: Some(seed), cause, .. }), _)
-                if *class != Class::NotStarted =>
-            {
-                if !self.is_fresh(stage.lab(), last) {
-                    put("      It failed before your last edit.");
-                    put(&format!("      cargo lab test {}{suffix}", stage.id));
-                    return text;
-                }
-                if last.is_line {
-                    put(&format!("      {cause}"));
-                }
-                put(&format!("      cargo lab replay {} --seed {seed}{suffix}", test.id));
-                // Naming a test selects its own hints, which may be about a rule that held.
-                if teaches(test, last) {
-                    put(&format!("      cargo lab hint {}", test.id));
-                } else {
-                    put("      cargo lab hint");
-                }
-            }
-            (_, Some(todo)) => {
-                put(&format!("      {todo}"));
-                self.notes(test).iter().for_each(|note| put(&format!("      {note}")));
-                put(&format!("      cargo lab test {}{suffix}", stage.id));
-            }
-            (remembered, None) => {
-                // A `todo!` that the student added does not name a stage.
-                let reached = remembered.filter(|last| last.is_line && self.is_fresh(stage.lab(), last));
-                if let Some(todo) = reached.and_then(SavedGrade::unwritten) {
-                    put(&format!("      {}: {}", todo.place, todo.task));
-                }
-                self.notes(test).iter().for_each(|note| put(&format!("      {note}")));
-                put(&format!("      cargo lab test {}{suffix}", stage.id));
-            }
-        }
-        text
+        self.completion(suffix) + &step
     }
 
-    /// What `watch` says about a test that has no report.
-    pub(crate) fn guidance(&self, test: &Test) -> String {
-        let state = match self.blocking_todo(test) {
-            Some((location, task)) if self.version.todos.iter().any(|todo| todo.text == task) => {
-                format!("Replace the `todo!` at {location}\n      {task}")
+    fn step(&self, place: Place<'_>, suffix: &str) -> String {
+        let Place { stage, test, .. } = place;
+        let mut lines = Vec::new();
+        if let Some(grade) = failure(&self.current, test)
+            && let Some(seed) = grade.seed
+        {
+            lines.extend(grade.is_line.then(|| grade.cause.clone()));
+            lines.push(format!("cargo lab replay {} --seed {seed}{suffix}", test.id));
+            // Naming a test selects its own hints, which may be about a rule that held.
+            lines.push(if teaches(test, grade) {
+                format!("cargo lab hint {}", test.id)
+            } else {
+                "cargo lab hint".into()
+            });
+        } else {
+            if place.is_outdated {
+                lines.push("Outdated: your code has changed since this test ran.".into());
+            } else if let Some((location, text)) = self.blocking_todo(test) {
+                lines.push(format!("{location}: {text}"));
+                lines.extend(self.notes(test));
+            }
+            lines.push(format!("cargo lab test {}{suffix}", stage.id));
+        }
+        let asides = [self.also_failing(stage), self.way_on(place)];
+        let asides: String = asides.into_iter().flatten().map(|line| line + "\n").collect();
+        format!("{asides}{}\n      {}\n", heading(place), lines.join("\n      "))
+    }
+
+    /// What `watch` says about a test that it shows without a report.
+    pub(crate) fn guidance(&self, place: Place<'_>) -> String {
+        let Test { id, title, .. } = place.test;
+        if let Some(grade) = failure(&self.current, place.test) {
+            return format!(
+                "{}\nFAIL {id}: {}\nFor its report: cargo lab test {id}",
+                heading(place),
+                grade.summary
+            );
+        }
+        let state = match self.blocking_todo(place.test) {
+            Some((location, text)) if self.version.todos.iter().any(|todo| todo.text == text) => {
+                format!("Replace the `todo!` at {location}\n      {text}")
             }
             // The skeletons have no `todo!` for a method with a default body.
-            Some((location, task)) => format!("Write this in {location}\n      {task}"),
-            None => "It has not run on your current code yet.".into(),
+            Some((location, text)) => format!("Write this in {location}\n      {text}"),
+            None => match self.current.tests.get(id) {
+                Some(grade) => grade.summary.clone(),
+                None => "It has not run on your current code yet.".into(),
+            },
         };
-        let notes = self.notes(test).join("\n");
-        let gap = if notes.is_empty() { "" } else { "\n\n" };
-        format!("{}\n      {}\n\n{state}{gap}{notes}", self.heading(test), test.title)
+        let text =
+            format!("{}\n      {title}\n\n{state}\n\n{}", heading(place), self.notes(place.test).join("\n"));
+        text.trim_end().into()
     }
 
-    /// Such as `Next: 2a::vote_table, task 1 of handouts/src/2a-election.md`.
-    pub(crate) fn heading(&self, test: &Test) -> String {
-        let chapter = self.catalog.stage(test.stage()).map_or("", |stage| &stage.chapter);
-        let task = owning_task(test).map(|task| format!("task {task} of ")).unwrap_or_default();
-        format!("Next: {}, {task}{chapter}", test.id)
+    /// One line about the failures before `stage`, if there are any.
+    pub(crate) fn also_failing(&self, stage: &Stage) -> Option<String> {
+        let failures = self.earlier_failures(stage);
+        let more =
+            if failures.len() > 1 { format!(" and {} more", failures.len() - 1) } else { String::new() };
+        Some(format!("Also failing: {}{more}", failures.first()?.id))
     }
 
-    /// The location and the text of the `todo!` that a test last reached, if it is still there. In a stage that has
-    /// not been begun, that of its first one.
+    /// Says how to go on, if the next stage can do without all that fails in this one.
+    pub(crate) fn way_on(&self, Place { stage, test, .. }: Place<'_>) -> Option<String> {
+        failure(&self.current, test)?;
+        let mut checkpoints = self.catalog.tests_of(&stage.id).filter(|test| test.is_checkpoint);
+        if checkpoints.any(|test| !self.is_graded(test) || self.is_blocking(test)) {
+            return None;
+        }
+        let mut later = self.catalog.stages.iter().skip_while(|other| other.id != stage.id).skip(1);
+        let next = later.find(|next| !next.is_further && !self.latest.is_done(self.catalog, &next.id))?;
+        Some(format!("To leave this for later: cargo lab watch {}", next.id))
+    }
+
+    /// The location and the text of the `todo!` that a test has reached, if it is still there. In a skeleton, that of the
+    /// stage's first one.
     pub(crate) fn blocking_todo(&self, test: &Test) -> Option<(String, &str)> {
-        let last = self.last.tests.get(&test.id);
-        let todo = match last.zip(last.and_then(SavedGrade::unwritten)) {
-            Some((last, reached)) if self.is_fresh(test.lab(), last) => {
-                return Some((reached.place.into(), reached.task));
+        let stage = self.catalog.stage(test.stage())?;
+        let mut todos = self.version.todos.iter();
+        let todo = match self.latest.tests.get(&test.id).map(|grade| grade.unwritten()) {
+            Some(reached) if self.is_graded(test) => {
+                return reached.map(|todo| (todo.place.into(), todo.task));
             }
-            Some((_, reached)) => self.version.todos.iter().find(|todo| todo.text == reached.task),
-            None if self.last.is_begun(test.stage()) => None,
-            None => self.todo_of(test, None),
+            Some(reached) => todos.find(|todo| reached.is_some_and(|reached| reached.task == todo.text)),
+            None if !self.is_skeleton(stage.lab()) => None,
+            None => todos.filter(|todo| todo.is_of(stage)).min_by_key(|todo| todo.path != stage.file),
         };
         todo.map(|todo| (format!("{}:{}", todo.path, todo.line), &*todo.text))
     }
 
-    /// What else the run that reached a `todo!` has shown, unless the files have changed since. Before the test's task is
-    /// started, that would read like a bug in the task just finished.
-    fn notes(&self, test: &Test) -> &[String] {
-        if !self.last.is_task_started(self.catalog, test) {
-            return &[];
+    /// What else the run that reached a `todo!` has shown. Before the test's task is started, that would read like a bug in
+    /// the task just finished.
+    fn notes(&self, test: &Test) -> Vec<String> {
+        match self.current.tests.get(&test.id) {
+            Some(grade) if is_task_started(self.catalog, &self.current, test) => grade.notes.clone(),
+            _ => Vec::new(),
         }
-        self.fresh_grade(test).map_or(&[], |last| &last.notes)
     }
+}
 
-    /// The `todo!` that blocks a test: the one it reached, or else the first of its stage, preferably in the stage's
-    /// main file.
-    pub(super) fn todo_of(&self, test: &Test, remembered: Option<&SavedGrade>) -> Option<&Todo> {
-        let stage = self.catalog.stage(test.stage())?;
-        // After an answer to some of the stage's tasks, only a run can tell which `todo!` belongs to the next.
-        if remembered.is_none()
-            && self.last.is_begun(&stage.id)
-            && self.last.of_stage(&stage.id).next().is_none()
-        {
-            return None;
-        }
-        let todos = self.version.todos.iter().filter(|todo| todo.is_of(stage));
-        let unwritten = remembered.and_then(SavedGrade::unwritten);
-        let reached = |todo: &&Todo| unwritten.is_some_and(|unwritten| unwritten.task == todo.text);
-        todos.clone().find(reached).or_else(|| todos.min_by_key(|todo| todo.path != stage.file))
-    }
+/// Such as `Next: 2a::vote_table, task 1 of handouts/src/2a-election.md`.
+fn heading(Place { stage, test, task, .. }: Place<'_>) -> String {
+    let task = owning_task(task).map(|task| format!("task {task} of ")).unwrap_or_default();
+    format!("Next: {}, {task}{}", test.id, stage.chapter)
 }

@@ -2,12 +2,12 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use labgrading::{Class, Unwritten};
+use labgrading::{Class, Evidence, Unwritten};
 
 use super::*;
 use crate::kit::hints;
 use crate::kit::tasks::owning_task;
-use crate::show::{WatchBody, WatchScreen};
+use crate::show::WatchScreen;
 use crate::students::sample_catalog;
 
 /// A student's code. It is written up to a task, and has bugs that fail some tests.
@@ -30,12 +30,9 @@ impl Code {
     fn version(&self) -> Version {
         Version {
             sources: ["2", "3", "4"].map(|lab| (lab.into(), vec![self.hash()])).into(),
+            skeletons: Some([].into()),
             ..Version::default()
         }
-    }
-
-    fn passes(&self, test: &Test) -> bool {
-        !self.run(test).grade.is_open()
     }
 
     fn run(&self, test: &Test) -> TestResult {
@@ -68,13 +65,16 @@ impl Code {
 impl<'a> Guide<'a> {
     /// A guide that has graded `code`.
     fn at(catalog: &'a Catalog, code: &Code) -> Guide<'a> {
-        let mut guide = Guide::new(catalog, Vec::new(), BTreeSet::new());
+        let mut guide = Guide::new(catalog);
         guide.edit(code).finish(code);
         guide
     }
 
     fn edit(&mut self, code: &Code) -> &mut Self {
-        self.save(code.version(), self.saved.clone());
+        let mut work = Work::new(self.catalog, code.version(), self.work.latest.clone());
+        work.chosen = self.work.chosen.clone();
+        work.shown = self.work.shown;
+        self.save(work);
         self
     }
 
@@ -104,10 +104,12 @@ fn a_fix_is_confirmed_at_once_and_checkpoints_run_before_long_tests() {
     let (catalog, fixed) = (sample_catalog(), code(("2b", 5), &[]));
     let mut guide = Guide::at(&catalog, &code(("2b", 5), &["2b::sends_entries", "2b::resends"]));
     assert!(guide.edit(&fixed).text().starts_with("Outdated: "));
+    let screen = guide.screen();
+    assert!(screen.grades.tests.is_empty() && screen.expected.has_passed("2b::start_appends"));
     assert_eq!(guide.step(&fixed).unwrap(), "2b::sends_entries");
     assert!(guide.text().starts_with("2b::sends_entries now passes. The other tests are running."));
     assert_eq!(guide.finish(&fixed), ["2b checkpoints", "2a checkpoints", "2a long"]);
-    assert_eq!(guide.screen().awaited_task, Some(6));
+    assert!(guide.screen().do_long_tests_wait);
 }
 
 #[test]
@@ -119,13 +121,13 @@ fn a_finished_stage_offers_those_that_it_opens() {
     assert_eq!(offers(&guide), [""; 0]);
     let raft = code(("2d", 3), &[]);
     guide.edit(&raft).finish(&raft);
-    assert_eq!((&*guide.stage.id, offers(&guide)), ("3a", vec!["2e".into()]));
+    assert_eq!((&*guide.screen().stage.id, offers(&guide)), ("3a", vec!["2e".into()]));
 
-    guide.start(catalog.stage("2e").unwrap());
+    guide.choose(Choice::of_stage("2e"));
+    assert_eq!(guide.finish(&raft), ["2e checkpoints"]);
     assert!(guide.text().starts_with("Next: 2e::tells_commit_index"), "{}", guide.text());
-    assert_eq!((guide.finish(&raft), guide.has_left_course()), (vec!["2e checkpoints".into()], true));
-    guide.choose(None);
-    assert_eq!((&*guide.stage.id, guide.has_left_course()), ("3a", false));
+    guide.choose(Choice::default());
+    assert_eq!(guide.screen().stage.id, "3a");
 }
 
 #[test]
@@ -145,11 +147,11 @@ fn the_course_leads_from_the_core_to_a_summary() {
     guide.edit(&all).finish(&all);
     let mut taken = Vec::new();
     while let Some(&stage) = guide.screen().offers.last() {
-        guide.start(stage);
+        guide.choose(Choice::of_stage(&stage.id));
         guide.finish(&all);
         taken.push(&*stage.id);
     }
-    assert_eq!(taken.join(" "), "4a 3d 3e 2e 3c", "lab 4 goes on by itself");
+    assert_eq!(taken.join(" "), "4a 4b 4c 3d 3e 2e 3c");
     let text = guide.text();
     assert!(text.starts_with("Every stage is complete. You have finished the course:"), "{text}");
     assert!(text.contains(" points  2A 2B 2C 2D 2E\n") && text.contains("cargo lab experiment"), "{text}");
@@ -159,7 +161,7 @@ fn the_course_leads_from_the_core_to_a_summary() {
 fn later_labs_wait_for_the_long_tests_of_the_current_stage() {
     let (catalog, before) = (sample_catalog(), code(("3b", 3), &["2e::reads_share"]));
     let mut guide = Guide::at(&catalog, &before);
-    guide.start(catalog.stage("2e").unwrap());
+    guide.choose(Choice::of_stage("2e"));
     guide.finish(&before);
     let after = code(("3b", 3), &[]);
     let batches = guide.edit(&after).finish(&after);
@@ -177,7 +179,9 @@ fn only_the_brief_report_on_the_screen_is_worked_out() {
     guide.edit(&broken).step(&broken);
     let mut results =
         Vec::from_iter(catalog.tests_of("2b").filter(|test| test.is_checkpoint).map(|test| broken.run(test)));
-    results.iter_mut().for_each(|result| result.grade.leads.is_brief = result.report.is_some());
+    for report in results.iter_mut().filter_map(|result| result.report.as_mut()) {
+        report.leads.is_brief = true;
+    }
     guide.update(&broken.version(), Update::Graded(results));
     assert!(guide.text().starts_with("This run is long."), "{}", guide.text());
     assert_eq!(guide.test_to_explain().unwrap().id, "2b::sends_entries");
@@ -186,19 +190,48 @@ fn only_the_brief_report_on_the_screen_is_worked_out() {
 }
 
 #[test]
-fn a_late_regression_replaces_a_todo_but_not_a_report() {
+fn a_broken_earlier_stage_comes_first_until_it_is_mended() {
     let catalog = sample_catalog();
-    let mut guide = Guide::at(&catalog, &code(("2b", 4), &[]));
-    for (bugs, task) in [(&["2b::resends", "2a::re_election"][..], 5), (&["2a::re_election"], 6)] {
-        let broken = code(("2b", 5), bugs);
-        guide.edit(&broken).finish(&broken);
-        let screen = guide.screen();
-        assert_eq!((&*screen.focus.unwrap().id, &*screen.regressions[0].id), (bugs[0], "2a::re_election"));
-        assert_eq!((&*screen.stage.id, screen.task.unwrap().task), ("2b", Some(task)));
-    }
-    let undone = code(("2b", 5), &[]);
-    guide.edit(&undone).finish(&undone);
+    let mended = code(("2b", 5), &[]);
+    let mut guide = Guide::at(&catalog, &mended);
+    let broken = code(("2b", 5), &["2b::resends", "2a::re_election"]);
+    guide.edit(&broken).finish(&broken);
+    let screen = guide.screen();
+    assert_eq!((&*screen.stage.id, &*screen.focus.unwrap().id), ("2a", "2a::re_election"));
+    assert_eq!(screen.changes.red, ["2b::resends", "2a::re_election"]);
+    guide.edit(&mended).finish(&mended);
+    assert_eq!(guide.screen().task.and_then(owning_task), Some(6));
     assert!(!guide.text().contains("complete"), "2A was announced long ago");
+}
+
+#[test]
+fn a_test_that_passed_by_accident_is_no_news_when_it_fails() {
+    let catalog = sample_catalog();
+    let lucky = catalog.test("2b::ack_for_what_was_sent").unwrap();
+    let wrong = code(("2b", 1), &["2b::start_appends"]);
+    let mut guide = Guide::at(&catalog, &wrong);
+    let grade = SavedGrade { source: wrong.hash(), ..SavedGrade::default() };
+    guide.update(
+        &wrong.version(),
+        Update::Graded(vec![TestResult { id: lucky.id.clone(), grade, report: None }]),
+    );
+    let fixed = code(("2b", 1), &[]);
+    guide.edit(&fixed).finish(&fixed);
+    let screen = guide.screen();
+    assert_eq!((&*screen.focus.unwrap().id, screen.changes.red.len()), ("2b::applies_in_order", 0));
+}
+
+#[test]
+fn a_finished_optional_stage_runs_last_and_is_only_news() {
+    let catalog = sample_catalog();
+    let before = code(("3a", 2), &[]);
+    let mut guide = Guide::at(&catalog, &before);
+    guide.choose(Choice::of_stage("2e"));
+    guide.finish(&before);
+    let after = code(("3a", 2), &["2e::lets_go"]);
+    assert_eq!(guide.edit(&after).finish(&after).last().unwrap(), "2e checkpoints");
+    let screen = guide.screen();
+    assert_eq!((&*screen.stage.id, screen.changes.red), ("3a", vec!["2e::lets_go".into()]));
 }
 
 #[test]
@@ -208,11 +241,11 @@ fn a_checkpoint_outranks_a_long_test_and_a_stage_is_complete_only_on_one_version
     for bugs in [&["2b::resends", "2b::backup"][..], &["2b::basic_agree"]] {
         let broken = code(("2b", 6), bugs);
         guide.edit(&broken).finish(&broken);
-        assert_eq!((&*guide.stage.id, &*guide.screen().focus.unwrap().id), ("2b", bugs[0]));
+        assert_eq!((&*guide.screen().stage.id, &*guide.screen().focus.unwrap().id), ("2b", bugs[0]));
     }
     let fixed = code(("2b", 6), &[]);
     guide.edit(&fixed).finish(&fixed);
-    assert!(guide.text().starts_with("2B is complete") && guide.stage.id == "2c");
+    assert!(guide.text().starts_with("2B is complete") && guide.screen().stage.id == "2c");
 }
 
 #[test]
@@ -220,21 +253,18 @@ fn a_checkpoint_belongs_to_the_task_whose_code_it_tests() {
     let catalog = sample_catalog();
     let early = catalog.test("2b::match_of_earlier_term").unwrap();
     let mut guide = Guide::at(&catalog, &code(("2b", 4), &[]));
-    assert!(guide.passes(early) && !guide.saved.is_task_started(&catalog, early));
+    assert!(guide.work.current.has_passed(&early.id));
 
     let broken = code(("2b", 5), &[&early.id]);
     guide.edit(&broken).finish(&broken);
     let screen = guide.screen();
     assert_eq!(screen.focus.unwrap().id, early.id);
     assert_eq!(screen.task.and_then(owning_task), Some(5));
-    assert!(screen.regressions.is_empty(), "it has passed only while nothing was replicated");
 
     // Task 5 has a checkpoint that cannot pass yet, and that holds nobody up.
     let fixed = code(("2b", 5), &[]);
     guide.edit(&fixed).finish(&fixed);
     assert_eq!(guide.screen().task.and_then(owning_task), Some(6));
-    guide.edit(&broken).finish(&broken);
-    assert_eq!(guide.screen().regressions[0].id, early.id);
 }
 
 #[test]
@@ -264,8 +294,8 @@ fn a_stage_opens_with_its_task_beside_its_failure() {
 
     assert!(text.contains("\nFAIL 2c::vote_is_saved: S0 forgot its vote"), "{text}");
 
-    let mut restarted = Guide::new(&catalog, Vec::new(), BTreeSet::new());
-    restarted.saved = guide.saved.clone();
+    let mut restarted = Guide::new(&catalog);
+    restarted.work.latest = guide.work.latest.clone();
     assert!(finish(&mut restarted, &arrived).starts_with("You are at task 1."));
     assert!(matches!(restarted.screen().body, WatchBody::Report(_)));
 
@@ -286,16 +316,18 @@ fn check(guide: &Guide<'_>, screen: &WatchScreen<'_>, before: &WatchBody, code: 
         }
     }
     assert!(screen.grades.tests.values().all(|grade| grade.source == code.hash()));
-    assert!(screen.regressions.iter().all(|test| !code.passes(test)));
-    assert!(screen.focus.is_none_or(|test| !guide.passes(test)), "a fix is confirmed at once");
-    let completed = guide.news.completed.iter().flat_map(|stage| guide.catalog.tests_of(&stage.id));
-    assert!(completed.chain(guide.news.fixed).all(|test| screen.grades.has_passed(&test.id)));
+    let is_passing = |test: &Test| screen.grades.has_passed(&test.id);
+    assert!(!screen.focus.is_some_and(is_passing), "a fix is confirmed at once");
+    let completed = guide.work.completed();
+    let tests = completed.iter().flat_map(|stage| guide.catalog.tests_of(&stage.id));
+    assert!(tests.chain(guide.news.fixed).all(is_passing));
 }
 
 #[test]
 fn every_result_on_the_screen_belongs_to_one_version_in_any_order_of_events() {
     const TASKS: [(&str, u32); 5] = [("2a", 1), ("2a", 4), ("2b", 3), ("2b", 5), ("2b", 6)];
     let mut catalog = sample_catalog();
+    catalog.stages.retain(|stage| stage.id.as_str() <= "2c");
     catalog.tests.retain(|test| test.stage() <= "2c");
     let tests = Vec::from_iter(catalog.tests.iter().filter(|test| test.stage() <= "2b"));
     let mut outdated_reports = 0;
@@ -321,7 +353,10 @@ fn every_result_on_the_screen_belongs_to_one_version_in_any_order_of_events() {
                     current = &versions[below(versions.len())];
                     guide.edit(current);
                 }
-                3 => guide.choose(tests.get(below(2 * tests.len())).copied()),
+                3 => {
+                    let test = tests.get(below(2 * tests.len()));
+                    guide.choose(test.map(|test| Choice::default().with_test(test)).unwrap_or_default());
+                }
                 // A cancelled round sends nothing more.
                 4 => pending.truncate(below(pending.len() + 1)),
                 // The build has picked up a save that the guide has not seen.

@@ -1,11 +1,12 @@
-//! Chooses the one test that the student should look at. Every screen, report and hint follows this choice.
+//! Chooses the one test of a stage that the student should look at. Every screen, report and hint follows this choice.
 //!
 //! One mistake usually fails many tests, most of them for a rule that they are not about. The checkpoints of a task that
 //! is not written yet fail too, and say nothing about the student's code.
 //!
-//! So a checkpoint that has regressed comes first. Otherwise, the earliest started task with a failed checkpoint does, because
-//! later tasks build on it. A timeout or a race can come from any task's code, so it gives its task no such precedence.
-//! [`Relevance`] decides the rest.
+//! So the earliest task with a failed checkpoint comes first, because later tasks build on it. A timeout or a race can come
+//! from any written task's code, so it gives its task no such precedence. [`Relevance`] decides the rest.
+
+use std::collections::BTreeMap;
 
 use labgrading::{Catalog, Class, Evidence, Test};
 
@@ -22,10 +23,8 @@ enum Relevance {
     FailedThread,
     /// A checkpoint timed out on a rule that it teaches.
     OwnTimeout,
-    /// A checkpoint failed for another rule.
+    /// A test failed for another rule.
     OtherRule,
-    /// A test that needs the whole stage failed.
-    EndToEnd,
     /// The test needs a task that the student has not started, but code that is already written panicked.
     EarlyPanic,
     /// The test reached a `todo!`, or needs a task that the student has not started.
@@ -33,47 +32,40 @@ enum Relevance {
     NotRun,
 }
 
-/// The test to work on, in the first stage of `tests` that is incomplete. `None` if all of them have passed.
+/// The test to work on, in the first stage of `tests` that has an open grade. Long tests come after all checkpoints.
 pub(crate) fn choose<'a>(
     catalog: &Catalog,
-    saved: &SavedGrades,
+    grades: &SavedGrades,
     tests: impl IntoIterator<Item = &'a Test>,
 ) -> Option<&'a Test> {
-    let mut open = tests.into_iter().filter(|test| saved.needs_work(&test.id)).peekable();
-    let stage = open.peek()?.stage();
-    let started = last_started_task(catalog, saved, stage);
-    let mut candidates: Vec<&Test> = open.filter(|test| test.stage() == stage).collect();
-    let has_regressed =
-        |test: &&Test| test.is_checkpoint && failure(saved, test).is_some() && saved.is_regression(&test.id);
-    if candidates.iter().any(has_regressed) {
-        candidates.retain(has_regressed);
-    }
-    let is_written = |test: &Test| task_of(test) <= started || saved.is_task_started(catalog, test);
+    let is_open = |test: &&Test| grades.tests.get(&test.id).is_some_and(SavedGrade::is_open);
+    let mut candidates: Vec<&Test> = tests.into_iter().filter(is_open).collect();
+    let stage = candidates.first()?.stage();
+    let has_checkpoint = candidates.iter().any(|test| test.stage() == stage && test.is_checkpoint);
+    candidates.retain(|test| test.stage() == stage && test.is_checkpoint == has_checkpoint);
     let is_conclusive = |test: &&Test| {
         let is_specific =
             |grade: &SavedGrade| grade.evidence != Some(Evidence::Silence) && !grade.leads.is_in_races;
-        test.is_checkpoint && is_written(test) && failure(saved, test).is_some_and(is_specific)
+        has_checkpoint && failure(grades, test).is_some_and(is_specific) && is_written(catalog, grades, test)
     };
     if let Some(earliest) = candidates.iter().copied().filter(is_conclusive).map(owning_task).min() {
         candidates.retain(|test| owning_task(test) <= earliest);
     }
     candidates.into_iter().min_by_key(|test| {
-        let grade = result(saved, test);
-        let relevance = grade.map_or(Relevance::NotRun, |grade| relevance(test, grade, is_written(test)));
-        let evidence =
-            if relevance == Relevance::Unwritten { None } else { grade.and_then(|grade| grade.evidence) };
-        (relevance, evidence, task_order(test), failure(saved, test).is_none())
+        let relevance = relevance(catalog, grades, test);
+        let evidence = if relevance == Relevance::Unwritten { None } else { grades.tests[&test.id].evidence };
+        (relevance, evidence, task_order(test), failure(grades, test).is_none())
     })
 }
 
-/// A checkpoint of the task that the student is writing in a stage: the first that has never passed.
-pub(crate) fn task_in_progress<'a>(
-    catalog: &'a Catalog,
-    saved: &SavedGrades,
-    stage: &str,
-) -> Option<&'a Test> {
-    let checkpoints = catalog.tests.iter().filter(|test| test.stage() == stage && test.is_checkpoint);
-    checkpoints.filter(|test| !saved.has_ever_passed(&test.id)).min_by_key(|test| task_order(test))
+/// A test of the task to work on. That is `test`, unless it belongs to a later task and has only found a panic.
+pub(crate) fn task_of<'a>(catalog: &'a Catalog, grades: &SavedGrades, test: &'a Test) -> &'a Test {
+    if relevance(catalog, grades, test) != Relevance::EarlyPanic {
+        return test;
+    }
+    let open =
+        catalog.tests_of(test.stage()).filter(|other| other.is_checkpoint && grades.is_open(&other.id));
+    open.min_by_key(|other| task_order(other)).unwrap_or(test)
 }
 
 /// True if the hints of `test` are about the rule that it violated when it got this grade.
@@ -87,23 +79,28 @@ pub(crate) fn teaches(test: &Test, grade: &SavedGrade) -> bool {
 }
 
 /// The task whose code keeps `test` from passing. `None` if the cause may be in any task, as that of a panic may.
-pub(crate) fn responsible_task(catalog: &Catalog, saved: &SavedGrades, test: &Test) -> Option<u32> {
-    let is_own = |grade| teaches(test, grade) || starts_task(catalog, saved, test, grade);
-    if failure(saved, test).is_none_or(is_own) { owning_task(test) } else { None }
+pub(crate) fn responsible_task(catalog: &Catalog, grades: &SavedGrades, test: &Test) -> Option<u32> {
+    let is_own = |grade| teaches(test, grade) || starts_task(catalog, grades, test, grade);
+    if failure(grades, test).is_none_or(is_own) { owning_task(test) } else { None }
 }
 
 /// True if a failure shows only that the task of `test` has not been started. A task without a `todo!` of its own starts
 /// with a timeout on whatever its checkpoints need first.
-pub(crate) fn starts_task(catalog: &Catalog, saved: &SavedGrades, test: &Test, grade: &SavedGrade) -> bool {
-    let is_started = catalog.tests_of(test.stage()).any(|other| {
-        other.task >= due_task(test) && !can_pass_early(other) && saved.has_ever_passed(&other.id)
-    });
+pub(crate) fn starts_task(catalog: &Catalog, grades: &SavedGrades, test: &Test, grade: &SavedGrade) -> bool {
+    let is_started = is_task_started(catalog, grades, test)
+        || due(test) <= last_working_task(catalog, grades, test.stage());
     grade.evidence == Some(Evidence::Silence) && !is_general(grade) && !is_started
 }
 
+/// True if a checkpoint passes that needs the task for which `test` is due.
+pub(crate) fn is_task_started(catalog: &Catalog, grades: &SavedGrades, test: &Test) -> bool {
+    own_checkpoints(catalog, test.stage())
+        .any(|other| other.task == due_task(test) && !grades.is_open(&other.id))
+}
+
 /// The test's last grade, if it ran and failed because of a bug.
-pub(crate) fn failure<'a>(saved: &'a SavedGrades, test: &Test) -> Option<&'a SavedGrade> {
-    result(saved, test).filter(|grade| grade.class.is_some_and(is_failure))
+pub(crate) fn failure<'a>(grades: &'a SavedGrades, test: &Test) -> Option<&'a SavedGrade> {
+    result(grades, test).filter(|grade| grade.class.is_some_and(is_failure))
 }
 
 /// True if the class indicates a bug in the servers.
@@ -116,7 +113,9 @@ pub(crate) fn is_general(grade: &SavedGrade) -> bool {
     grade.rule.as_ref().is_some_and(|rule| hints().is_ok_and(|hints| hints.general(rule).is_some()))
 }
 
-fn relevance(test: &Test, grade: &SavedGrade, is_written: bool) -> Relevance {
+fn relevance(catalog: &Catalog, grades: &SavedGrades, test: &Test) -> Relevance {
+    let Some(grade) = result(grades, test) else { return Relevance::NotRun };
+    let is_written = is_written(catalog, grades, test);
     let is_timeout = grade.evidence == Some(Evidence::Silence);
     match teaches(test, grade) {
         _ if grade.class == Some(Class::NotStarted) => Relevance::Unwritten,
@@ -125,36 +124,44 @@ fn relevance(test: &Test, grade: &SavedGrade, is_written: bool) -> Relevance {
         true if !is_timeout => Relevance::OwnViolation,
         _ if test.is_checkpoint && (grade.is_line || is_general(grade)) => Relevance::FailedThread,
         true => Relevance::OwnTimeout,
-        false if test.is_checkpoint => Relevance::OtherRule,
-        false => Relevance::EndToEnd,
+        false => Relevance::OtherRule,
     }
 }
 
-/// The last task of a stage that the student has started, or must start now; `u32::MAX` if that is the stage's last.
-///
-/// A task's checkpoints cannot pass before it is started. A `todo!` in one task makes all later ones wait.
-fn last_started_task(catalog: &Catalog, saved: &SavedGrades, stage: &str) -> u32 {
-    let tasks = |is_meant: fn(Option<Class>) -> bool| {
-        let tests = catalog.tests_of(stage).filter(|test| test.is_checkpoint && !can_pass_early(test));
-        tests.filter(move |test| result(saved, test).is_some_and(|grade| is_meant(grade.class))).map(task_of)
-    };
-    let passed = tasks(|class| class.is_none()).max();
-    let failed = tasks(|class| class.is_some_and(is_failure)).min();
-    let started = passed.max(failed).unwrap_or(u32::MAX);
-    match tasks(|class| class == Some(Class::NotStarted)).min() {
-        Some(unwritten) => started.min(unwritten),
-        None if catalog.tests_of(stage).all(|test| test.task.is_none_or(|task| task <= started)) => u32::MAX,
-        None => started,
+/// True if the student has written the task for which `test` is due, or must write it now. A `todo!` in one task makes all
+/// later ones wait.
+pub(super) fn is_written(catalog: &Catalog, grades: &SavedGrades, test: &Test) -> bool {
+    let working = last_working_task(catalog, grades, test.stage());
+    own_checkpoints(catalog, test.stage()).filter(|earlier| due(earlier) < due(test)).all(|earlier| {
+        match result(grades, earlier).and_then(|grade| grade.class) {
+            Some(Class::NotStarted) => false,
+            Some(class) if is_failure(class) => due(test) <= working,
+            _ => true,
+        }
+    })
+}
+
+/// The last task of a stage that passes most of its checkpoints; 0 if none does. A single one may pass by accident.
+pub(super) fn last_working_task(catalog: &Catalog, grades: &SavedGrades, stage: &str) -> u32 {
+    let mut balance: BTreeMap<u32, i32> = BTreeMap::new();
+    for test in own_checkpoints(catalog, stage).filter(|test| grades.is_judged(&test.id)) {
+        *balance.entry(due(test)).or_default() += if grades.is_open(&test.id) { -1 } else { 1 };
     }
+    balance.into_iter().rfind(|(_, balance)| *balance > 0).map_or(0, |(task, _)| task)
+}
+
+/// The checkpoints of a stage that cannot pass before their task is started.
+fn own_checkpoints<'a>(catalog: &'a Catalog, stage: &'a str) -> impl Iterator<Item = &'a Test> {
+    catalog.tests_of(stage).filter(|test| test.is_checkpoint && !can_pass_early(test))
 }
 
 /// The grade of a test, if it has really run.
-fn result<'a>(saved: &'a SavedGrades, test: &Test) -> Option<&'a SavedGrade> {
-    saved.tests.get(&test.id).filter(|grade| !grade.is_skipped)
+fn result<'a>(grades: &'a SavedGrades, test: &Test) -> Option<&'a SavedGrade> {
+    grades.tests.get(&test.id).filter(|grade| !grade.is_skipped)
 }
 
 /// A test without a task comes after all tasks.
-fn task_of(test: &Test) -> u32 {
+fn due(test: &Test) -> u32 {
     due_task(test).unwrap_or(u32::MAX)
 }
 
@@ -171,14 +178,11 @@ mod tests {
 
     /// The choice in 2B, if the tasks up to `written` pass except for `failures`, and all other tests time out.
     fn chosen(written: u32, failures: &[(&str, SavedGrade)]) -> String {
-        chosen_after(SavedGrades::default(), written, failures)
-    }
-
-    fn chosen_after(mut saved: SavedGrades, written: u32, failures: &[(&str, SavedGrade)]) -> String {
+        let mut saved = SavedGrades::default();
         let catalog = sample_catalog();
         for test in catalog.tests_of("2b") {
             let failure = failures.iter().find(|(name, _)| *name == test.function());
-            let otherwise = match task_of(test) <= written {
+            let otherwise = match due(test) <= written {
                 true => SavedGrade::default(),
                 false => SavedGrade::violating("AGREEMENT", Silence),
             };
@@ -188,15 +192,14 @@ mod tests {
     }
 
     #[test]
-    fn the_earliest_task_comes_first_unless_it_only_timed_out_or_a_later_one_regressed() {
+    fn the_earliest_task_comes_first_unless_it_only_timed_out() {
         let earlier =
             |evidence| ("refused_votes_keep_timer", SavedGrade::violating("UP_TO_DATE_VOTE", evidence));
         let later = || ("old_append_after_newer", SavedGrade::violating("ONLY_CONFLICTS_GO", Act));
-        let mut passed = SavedGrades::default();
-        passed.note_as_written("2b::old_append_after_newer");
         assert_eq!(chosen(6, &[earlier(Act), later()]), "refused_votes_keep_timer");
         assert_eq!(chosen(6, &[earlier(Silence), later()]), "old_append_after_newer");
-        assert_eq!(chosen_after(passed, 6, &[earlier(Act), later()]), "old_append_after_newer");
+        let accident = ("ack_for_what_was_sent", SavedGrade::default());
+        assert_eq!(chosen(2, &[later(), accident]), chosen(2, &[]), "one pass does not make tasks written");
         assert_eq!(chosen(2, &[earlier(Act), later()]), "refused_votes_keep_timer");
         let own_rule = ("vote_restriction", SavedGrade::violating("UP_TO_DATE_VOTE", Act));
         assert_eq!(chosen(6, &[earlier(Act), own_rule]), "vote_restriction");
@@ -222,10 +225,10 @@ mod tests {
     }
 
     #[test]
-    fn a_todo_comes_after_the_failures_of_written_tasks_and_before_those_of_others() {
+    fn a_todo_comes_after_the_failures_of_earlier_tasks_and_before_those_of_later_ones() {
         let later = ("vote_restriction", SavedGrade::violating("UP_TO_DATE_VOTE", Act));
         let failures = [("applies_in_order", todo()), later];
-        assert_eq!([chosen(1, &failures), chosen(4, &failures)], ["applies_in_order", "vote_restriction"]);
+        assert_eq!([chosen(1, &failures), chosen(4, &failures)], ["applies_in_order"; 2]);
         let earlier = ("silent_follower", SavedGrade::violating("LEADER_ELECTED", Silence));
         assert_eq!(chosen(1, &[("applies_in_order", todo()), earlier]), "silent_follower");
     }
@@ -256,7 +259,9 @@ mod tests {
         assert_eq!(task(todo(), &[]), test.task);
         assert_eq!(task(SavedGrade::violating(own, Act), &["2b::resends"]), test.task);
         assert_eq!(task(timeout(), &[]), test.task);
-        assert_eq!(task(timeout(), &["2b::resends"]), None, "a later task has been started");
+        let later: Vec<&str> =
+            catalog.tests_of("2b").filter(|test| test.task == Some(5)).map(|test| test.id.as_str()).collect();
+        assert_eq!(task(timeout(), &later), None, "a later task has been written");
         assert_eq!(task(SavedGrade::violating("NO_PANIC", Line), &[]), None);
         assert_eq!(task(SavedGrade::violating("UP_TO_DATE_VOTE", Act), &[]), None);
     }

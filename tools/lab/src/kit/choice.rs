@@ -1,0 +1,44 @@
+//! The stage or the test that the learner has chosen. Unlike grades, it cannot be worked out again from the files.
+
+use labgrading::Test;
+use serde::{Deserialize, Serialize};
+
+use crate::error::Error;
+use crate::kit::prerequisites::includes;
+use crate::kit::{Kit, backups};
+use crate::os::disk;
+
+/// Where the choice is stored. It is outside the target folder, so `cargo clean` keeps it.
+pub(crate) const FILE: &str = ".raftlab/choice.json";
+
+/// Each part holds until it passes. The default is to follow the required stages.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Choice {
+    pub(crate) stage: Option<String>,
+    /// A test of that stage, or of one that it builds on.
+    pub(crate) test: Option<String>,
+}
+
+impl Choice {
+    pub(crate) fn of_stage(id: &str) -> Choice {
+        Choice { stage: Some(id.into()), test: None }
+    }
+
+    /// The choice of `test`. The chosen stage stays if it builds on that test's.
+    pub(crate) fn with_test(&self, test: &Test) -> Choice {
+        let stage = self.stage.as_deref().filter(|stage| includes(stage, test.stage()));
+        Choice { stage: Some(stage.unwrap_or(test.stage()).into()), test: Some(test.id.clone()) }
+    }
+
+    pub(crate) fn read(kit: &Kit) -> Result<Choice, Error> {
+        disk::read_state(&kit.root().join(FILE))
+    }
+
+    pub(crate) fn write(&self, kit: &Kit) -> Result<(), Error> {
+        if Choice::read(kit)? == *self {
+            return Ok(());
+        }
+        disk::write_first(&kit.root().join(backups::IGNORE), backups::IGNORE_ALL)?;
+        disk::write(&kit.root().join(FILE), serde_json::to_vec(self).expect("it consists of strings"))
+    }
+}
