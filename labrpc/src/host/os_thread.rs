@@ -16,8 +16,11 @@ pub(super) struct OsThread {
 
 impl OsThread {
     pub(super) fn current() -> OsThread {
-        // SAFETY: both functions only identify the calling thread.
-        unsafe { OsThread { id: libc::gettid(), handle: libc::pthread_self() } }
+        // SAFETY: the call only identifies this thread. glibc has no function `gettid` before 2.30.
+        let id = unsafe { libc::syscall(libc::SYS_gettid) };
+        // SAFETY: the same.
+        let handle = unsafe { libc::pthread_self() };
+        OsThread { id: id as libc::pid_t, handle }
     }
 
     pub(super) fn id(&self) -> i32 {

@@ -14,6 +14,12 @@ use super::forbidden::{REAL_SLEEP, REAL_THREAD, refuse};
 use super::virtual_os::simulation;
 use crate::kernel::Kernel;
 
+#[cfg(all(target_os = "linux", target_feature = "crt-static"))]
+compile_error!(
+    "labrpc cannot be linked statically, because it looks up the C library's functions at run time.\n\
+     Set RUSTFLAGS=\"-C target-feature=-crt-static\", and build again."
+);
+
 /// The C library's version of a function that labrpc overrides.
 pub(super) struct Original {
     name: &'static CStr,
