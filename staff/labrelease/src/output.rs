@@ -5,6 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use lab::Error;
+use lab::internal::rename;
 use lab::kit::executables;
 use lab::os::nonce;
 use lab::terminal::interrupt;
@@ -58,7 +59,7 @@ pub fn write(place: &Path, files: &Files) -> Result<(), Error> {
     if interrupt::requested() {
         return Err(Error::Interrupted("interrupted; nothing was written".into()));
     }
-    let moved = if is_there { move_content(&draft.0, place) } else { fs::rename(&draft.0, place) };
+    let moved = if is_there { move_content(&draft.0, place) } else { rename(&draft.0, place) };
     moved.map_err(|error| Error::file("create", place, &error))
 }
 
@@ -68,7 +69,7 @@ fn move_content(from: &Path, to: &Path) -> io::Result<()> {
     let mut move_all = || {
         for entry in fs::read_dir(from)? {
             let entry = entry?;
-            fs::rename(entry.path(), to.join(entry.file_name()))?;
+            rename(&entry.path(), &to.join(entry.file_name()))?;
             moved.push(entry.file_name());
         }
         Ok(())
@@ -76,7 +77,9 @@ fn move_content(from: &Path, to: &Path) -> io::Result<()> {
     let result = move_all();
     if result.is_err() {
         // Move them back into the draft, which is then removed.
-        moved.iter().for_each(|name| drop(fs::rename(to.join(name), from.join(name))));
+        for name in &moved {
+            let _ = rename(&to.join(name), &from.join(name));
+        }
     }
     result
 }

@@ -13,6 +13,10 @@ use crate::exit;
 use crate::lint::{self, Finding};
 use crate::students::is_students_crate;
 
+/// What Windows means by error 4551.
+const SMART_APP_CONTROL: &str = "Windows has blocked a program because it is not signed, and no program that Cargo builds \
+    is. Work in WSL, or turn off Smart App Control: see \"Requirements\" in handouts/src/0-setup.md.";
+
 /// The reason a command could not be completed.
 #[derive(Debug)]
 pub enum Error {
@@ -75,7 +79,15 @@ impl Error {
 
     /// An operation on a file or folder failed; `what` is the verb, such as "read".
     pub fn file(what: &str, path: &Path, error: &io::Error) -> Error {
-        Error::Kit(format!("cannot {what} {}: {error}", shown(path)))
+        Error::of_system(format!("cannot {what} {}: {error}", shown(path)))
+    }
+
+    /// An error whose `text` quotes the operating system, directly or through cargo.
+    pub(crate) fn of_system(text: String) -> Error {
+        if text.contains("(os error 4551)") {
+            return Error::Kit(format!("{text}\n{SMART_APP_CONTROL}"));
+        }
+        Error::Kit(text)
     }
 }
 

@@ -45,6 +45,8 @@ pub use self::error::Error;
 /// For the kit's own crates. Any release may change these items.
 #[doc(hidden)]
 pub mod internal {
+    pub use laboutput::internal::rename;
+
     pub use crate::build::launch::relaunch;
     pub use crate::build::recovery::wait_for_lock;
     pub use crate::kit::tasks::{due_task, owning_task, task_order};

@@ -6,6 +6,7 @@ use std::io::{self, ErrorKind, Write};
 use std::path::{Component, Path, PathBuf};
 
 use crate::error::Error;
+use crate::rename::rename;
 use crate::signature::Kind;
 
 /// No output is larger than this many bytes, so a larger file is backed up without being read.
@@ -42,7 +43,7 @@ pub(crate) fn replace(file: &Path, content: &[u8], is_ours: impl FnOnce(&[u8]) -
         if !is_expendable(file, is_ours)? {
             rename_to_backup(file)?;
         }
-        fs::rename(draft, file)
+        rename(draft, file)
     };
     write_atomically(file, content, publish).map_err(Error::cannot("write", file))
 }
@@ -78,7 +79,7 @@ fn rename_to_backup(path: &Path) -> io::Result<()> {
     };
     let is_free = |backup: &PathBuf| fs::symlink_metadata(backup).is_err();
     let backup = (1..).map(numbered).find(is_free).expect("the range is endless");
-    match fs::rename(path, &backup) {
+    match rename(path, &backup) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
         renamed => renamed?,
     }

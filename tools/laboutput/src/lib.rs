@@ -8,6 +8,7 @@ mod error;
 mod file;
 mod folder;
 mod paths;
+mod rename;
 mod signature;
 
 pub use self::error::Error;
@@ -19,4 +20,5 @@ pub use self::signature::Kind;
 #[doc(hidden)]
 pub mod internal {
     pub use crate::paths::{quoted, quoted_word, shown};
+    pub use crate::rename::rename;
 }

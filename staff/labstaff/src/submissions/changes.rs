@@ -207,7 +207,9 @@ fn set_aside(out: &Folder, name: &str) -> Result<bool, Error> {
         let (from, to) = (out.path().join(file), out.path().join(SET_ASIDE).join(file));
         laboutput::back_up(&to)?;
         let created = fs::create_dir_all(to.parent().unwrap_or(Path::new("")));
-        created.and_then(|()| fs::rename(&from, &to)).map_err(|error| Error::file("move", &from, &error))?;
+        created
+            .and_then(|()| laboutput::internal::rename(&from, &to))
+            .map_err(|error| Error::file("move", &from, &error))?;
     }
     // This removes only an empty folder.
     _ = fs::remove_dir(out.path().join(name));

@@ -205,7 +205,7 @@ pub(super) fn check_interrupt() -> Result<(), Error> {
 }
 
 fn cannot_run(error: std::io::Error) -> Error {
-    Error::Kit(format!("cannot run cargo: {error}"))
+    Error::of_system(format!("cannot run cargo: {error}"))
 }
 
 /// The result of a successful build.
@@ -328,7 +328,7 @@ fn failure(what: &str, first_error: Option<FirstError>, said: &str) -> Failed {
         let is_certain = how.contains("CPU time");
         return Error::CompilerEnded { package: package.into(), text, is_certain }.into();
     }
-    Error::Kit(format!("cargo could not build {what}; {}", said.trim_end())).into()
+    Error::of_system(format!("cargo could not build {what}; {}", said.trim_end())).into()
 }
 
 /// Finds the package whose compiler died without reporting an error, and the reason. Cargo prints "could not compile
@@ -371,6 +371,15 @@ mod tests {
         assert_eq!(package_name("path+file:///kit/labraft#0.1.0"), "labraft");
         assert_eq!(package_name("path+file:///kit/folder#labraft@0.1.0"), "labraft");
         assert_eq!(package_name("registry+https://example.org/index#serde@1.0.0"), "serde");
+    }
+
+    #[test]
+    fn a_program_that_smart_app_control_blocks_is_explained() {
+        let said = "error: failed to run custom build command for `serde`\n\nCaused by:\n  \
+                    An Application Control policy has blocked this file. (os error 4551)\n";
+        let explains =
+            |said| super::failure("the tests", None, said).error.to_string().contains("Smart App Control");
+        assert!(explains(said) && !explains("error: Access is denied. (os error 5)"));
     }
 
     #[test]

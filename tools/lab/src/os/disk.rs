@@ -7,6 +7,7 @@ use std::io::{ErrorKind, Write};
 use std::path::Path;
 use std::time::Duration;
 
+use laboutput::internal::rename;
 use laboutput::write_atomically;
 use serde::de::DeserializeOwned;
 
@@ -30,7 +31,7 @@ pub(crate) fn read_state<T: DeserializeOwned + Default>(file: &Path) -> Result<T
 ///
 /// If the file cannot be written.
 pub fn write(file: &Path, content: impl AsRef<[u8]>) -> Result<(), Error> {
-    write_atomically(file, content.as_ref(), |draft| fs::rename(draft, file))
+    write_atomically(file, content.as_ref(), |draft| rename(draft, file))
         .map_err(|error| Error::file("write", file, &error))
 }
 
