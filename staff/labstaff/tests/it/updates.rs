@@ -245,9 +245,9 @@ fn answers_stop_a_release_even_if_they_are_committed() {
         [("labraft/src/raft_mine.rs", &*good), ("labraft/src/raft.rs.bak", &good), (RAFT, &commented)];
     hand_in(staffs, "", &committed);
     track_all(staffs);
-    copy_folder(&staffs.join("labraft"), &staffs.join("labraft-solved"));
+    copy_folder(&staffs.join("labraft"), &staffs.join("tools/labraft-solved"));
     let untracked = [
-        "labraft-solved/src/raft.rs",
+        "tools/labraft-solved/src/raft.rs",
         "labraft/src/raft.txt",
         "labraft/examples/mine.rs",
         "tests/raft_2a/mine.rs",
@@ -261,7 +261,7 @@ fn answers_stop_a_release_even_if_they_are_committed() {
     assert!(!kit.exists());
 
     // Asking for one answer does not ask for the others.
-    fs::remove_dir_all(staffs.join("labraft-solved")).expect("it can be removed");
+    fs::remove_dir_all(staffs.join("tools/labraft-solved")).expect("it can be removed");
     for option in ["--as-it-is", "--with-reference-raft"] {
         expect(staffs, &[&release[..], &[option]].concat(), 2, "  labraft/src/raft_mine.rs\n    line ");
     }

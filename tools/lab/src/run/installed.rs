@@ -15,7 +15,9 @@ const IN_USE: &str = "in-use";
 
 /// Keeps `program` from being deleted until the result is dropped. Where locks do not work, nothing is deleted.
 pub(crate) fn mark_in_use(program: &Path) -> Option<File> {
-    open_lock(program.parent()?).ok().filter(|file| file.lock_shared().is_ok())
+    // The parent of a bare name, which is looked up in `PATH`, is the empty path.
+    let place = program.parent().filter(|place| !place.as_os_str().is_empty())?;
+    open_lock(place).ok().filter(|file| file.lock_shared().is_ok())
 }
 
 fn open_lock(place: &Path) -> io::Result<File> {
