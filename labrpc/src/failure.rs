@@ -169,7 +169,11 @@ impl Display for Cause {
                 place.thread, place.line
             ),
             Cause::Polling { place } => {
-                write!(f, "{} polls without sleeping: it is busy-waiting at {}", place.thread, place.line)
+                write!(
+                    f,
+                    "{} polls without letting time pass: it is busy-waiting at {}",
+                    place.thread, place.line
+                )
             }
             Cause::TooManyThreads { like, alike } => {
                 write!(f, "the run reached its limit of {THREADS_MAX} live threads")?;

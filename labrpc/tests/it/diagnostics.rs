@@ -115,7 +115,7 @@ fn a_run_has_limits_on_time_and_operations() {
     assert_snapshot!(report.outcome.expect_err("it never ends"), @"[t=0.002003s] the run exceeded its limit of 10000 operations, such as locks and sends; the last one was in node tester thread 'test' at labrpc/tests/it/diagnostics.rs:112:21");
 
     let report = labrpc::run(&Config::new(1), poll);
-    assert_snapshot!(report.outcome.expect_err("it never ends"), @"[t=0.200003s] node tester thread 'test' polls without sleeping: it is busy-waiting at labrpc/tests/it/diagnostics.rs:112:21");
+    assert_snapshot!(report.outcome.expect_err("it never ends"), @"[t=0.200003s] node tester thread 'test' polls without letting time pass: it is busy-waiting at labrpc/tests/it/diagnostics.rs:112:21");
 }
 
 #[test]

@@ -56,6 +56,8 @@ pub(crate) struct SavedGrade {
     pub(crate) is_skipped: bool,
     /// For a test that reached a `todo!`, the rest of its report.
     pub(crate) notes: Vec<String>,
+    /// For such a test, the sentence that says which of its calls reached the `todo!`.
+    pub(crate) context: Vec<String>,
     /// True for a test that an applied answer is known to pass. It has not run, and gives no points.
     #[serde(skip)]
     pub(crate) is_assumed: bool,
@@ -80,7 +82,7 @@ impl SavedGrade {
 
     pub(crate) fn of(grade: &Grade, source: &str) -> SavedGrade {
         let (failure, report) = (grade.failure(), grade.run.report.as_ref());
-        let is_unwritten = grade.class() == Some(Class::NotStarted);
+        let unwritten = if grade.class() == Some(Class::NotStarted) { report } else { None };
         SavedGrade {
             source: source.into(),
             class: grade.class(),
@@ -93,7 +95,8 @@ impl SavedGrade {
             rule: report.and_then(|report| report.rule.clone()),
             leads: report.map(|report| report.leads.clone()).unwrap_or_default(),
             is_skipped: grade.run.is_skipped,
-            notes: report.filter(|_| is_unwritten).map(after_summary).unwrap_or_default(),
+            notes: sentences(unwritten, SectionKind::Observed).skip(1).collect(),
+            context: sentences(unwritten, SectionKind::Context).collect(),
             is_assumed: false,
         }
     }
@@ -113,11 +116,9 @@ impl SavedGrade {
     }
 }
 
-/// The sentences that follow the first one of a report.
-fn after_summary(report: &Report) -> Vec<String> {
-    let rows = report.section(SectionKind::Observed).into_iter().flat_map(|section| &section.rows).skip(1);
+fn sentences(report: Option<&Report>, kind: SectionKind) -> impl Iterator<Item = String> {
+    let rows = report.and_then(|report| report.section(kind)).into_iter().flat_map(|section| &section.rows);
     rows.filter_map(|row| if let Row::Sentence { text, .. } = row { Some(text.clone()) } else { None })
-        .collect()
 }
 
 impl SavedGrades {

@@ -125,14 +125,14 @@ pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: R
         sections: vec![Section::new(SectionKind::Observed, "", observed)],
         leads: leads(test, violation, details),
     };
+    if !context.is_empty() {
+        report.sections.push(Section::new(SectionKind::Context, "", context.lines().map(sentence).collect()));
+    }
     if matches!(class, Class::NotStarted | Class::KitFault) {
         return report;
     }
     report.add(SectionKind::Checked, violation.rule.to_string());
     report.add(SectionKind::Expected, &violation.expected);
-    if !context.is_empty() {
-        report.sections.push(Section::new(SectionKind::Context, "", context.lines().map(sentence).collect()));
-    }
     for warning in &details.warnings[details.warnings.len().saturating_sub(WARNINGS_MAX)..] {
         report.add(SectionKind::Warning, format!("at {}s, {}", seconds(warning.at), warning.summary()));
     }
@@ -148,10 +148,11 @@ pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: R
     report
 }
 
-/// What happened, and the context that follows a blank line in the text of a timeout.
+/// What happened, and the context that follows a blank line in the text of a timeout or a `todo!`.
 fn split_context(violation: &Violation) -> (&str, &str) {
     match violation.seen.split_once("\n\n") {
         Some(parts) if symptom(violation) == Symptom::Timeout => parts,
+        Some(parts) if violation.rule.class == Class::NotStarted => parts,
         _ => (&violation.seen, ""),
     }
 }

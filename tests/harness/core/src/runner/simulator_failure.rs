@@ -36,7 +36,10 @@ pub(super) fn violation_of(failure: &Failure, node: Option<NodeId>) -> Violation
         Cause::Deadlock { .. } | Cause::TimeLimit { .. } => (rule::CLUSTER_GOES_ON, "the test finishes"),
         Cause::Stuck { .. } => (rule::THREADS_GO_ON, "the test finishes"),
         Cause::StackOverflow { .. } => (rule::NO_OVERFLOW, "the servers keep running"),
-        Cause::StepLimit { .. } | Cause::Polling { .. } => (rule::NO_POLLING, "the test finishes"),
+        Cause::StepLimit { .. } => (rule::NO_POLLING, "the test finishes"),
+        Cause::Polling { .. } => {
+            (rule::NO_POLLING, "a loop that blocks; a sleep of zero, as until a past deadline, does not")
+        }
         Cause::TooManyThreads { .. } => (rule::THREADS_ARE_BOUNDED, "the test finishes"),
         Cause::SwallowedCrash { .. } | Cause::LockNeededByDrop { .. } => {
             (rule::CRASH_AT_ANY_MOMENT, "its threads unwind")

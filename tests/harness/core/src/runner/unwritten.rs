@@ -69,7 +69,9 @@ pub(super) fn not_started(
     let handler = todos().find(|todo| matches!(todo.thread.role, ThreadRole::Handler(_)));
     let call = || todos().find(|todo| is_call && matches!(todo.thread.role, ThreadRole::Named(_)));
     if let Some(todo) = handler.or_else(call) {
-        return Some(blame(todo));
+        let mut unwritten = blame(todo);
+        unwritten.seen += &format!("\n\nThe test reached it {}.", occasion(todo, violation.rule));
+        return Some(unwritten);
     }
     if WRONG_ELECTION.contains(&violation.rule) {
         return None;
@@ -79,6 +81,15 @@ pub(super) fn not_started(
     let mut unwritten = blame(first);
     unwritten.seen += &format!("\nAfter a thread stopped there, {}", violation.summary());
     Some(unwritten)
+}
+
+/// What the script was waiting for, under `rule`, when its own call reached a `todo!`.
+fn occasion(todo: &ThreadPanic, rule: Rule) -> String {
+    match &todo.thread.role {
+        ThreadRole::Handler(kind) => format!("while your server handled {kind}"),
+        ThreadRole::Named(function) if rule != rule::MAKE_RETURNS => format!("in its call to `{function}`"),
+        _ => "in its call to `make`, which must return".into(),
+    }
 }
 
 /// True if a panic message shows that the other end of a channel was dropped, or that a joined thread has panicked.
@@ -146,9 +157,14 @@ mod tests {
     }
 
     #[test]
-    fn a_todo_in_the_function_that_the_script_called_is_the_whole_verdict() {
-        let violation = verdict(rule::GET_STATE_RETURNS, unwritten);
-        assert_eq!((violation.rule, violation.seen.lines().count()), (rule::STAGE_WRITTEN, 1));
+    fn a_todo_in_the_function_that_the_script_called_is_reported_with_that_call() {
+        for (rule, call) in [(rule::GET_STATE_RETURNS, "`get_state`."), (rule::MAKE_RETURNS, "`make`, which")]
+        {
+            let violation = verdict(rule, unwritten);
+            assert_eq!(violation.rule, rule::STAGE_WRITTEN);
+            let second = violation.seen.lines().nth(2).unwrap();
+            assert!(second.starts_with(&format!("The test reached it in its call to {call}")), "{second}");
+        }
     }
 
     #[test]

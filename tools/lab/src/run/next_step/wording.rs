@@ -114,13 +114,15 @@ impl Work<'_> {
         todo.map(|todo| (format!("{}:{}", todo.path, todo.line), &*todo.text))
     }
 
-    /// What else the run that reached a `todo!` has shown. Before the test's task is started, that would read like a bug in
-    /// the task just finished.
+    /// What else the run that reached a `todo!` has shown. Before the test's task is started, a timeout would read like a
+    /// bug in the task just finished.
     fn notes(&self, test: &Test) -> Vec<String> {
-        match self.current.tests.get(&test.id) {
-            Some(grade) if is_task_started(self.catalog, &self.current, test) => grade.notes.clone(),
-            _ => Vec::new(),
+        let Some(grade) = self.current.tests.get(&test.id) else { return Vec::new() };
+        let mut notes = grade.context.clone();
+        if is_task_started(self.catalog, &self.current, test) {
+            notes.extend_from_slice(&grade.notes);
         }
+        notes
     }
 }
 

@@ -70,7 +70,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         LEADER_COMMIT_NEVER_FALLS: "a request that ends early lowers `commit_index`, or a new leader resets it";
         IDLE_CATCH_UP: "the leader does not backtrack when a heartbeat is rejected";
         IDLE_TRAFFIC, COMMANDS_REACH_FOLLOWER: "a late reply has lowered `next_index`, and a success does not raise it again";
-        NO_POLLING: "a loop busy-waits; use a condition variable";
+        NO_POLLING: "a loop busy-waits, or sleeps until a past deadline; use a condition variable";
         NO_PANIC [IndexPanic]: "the leader backtracked below index 1, or indexed past the end of a log";
     }
     "2c" {
