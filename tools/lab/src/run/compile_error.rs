@@ -24,6 +24,18 @@ const KNOWN: [(&[&str], &str); 3] = [
 const NO_POISONING: &str = "labrpc's locks return the guard itself, not a `Result` as std's do. Write \
     `self.state.lock()` without `.unwrap()` or `.expect(..)`, whatever else the compiler suggests.";
 
+/// Crates that students reach for, and what the labs have instead. The compiler suggests `cargo add`.
+const OTHER_CRATES: [(&[&str], &str); 5] = [
+    (&["log", "env_logger", "tracing_subscriber"], "For logging, use `tracing`, as in `tracing::info!(..)`."),
+    (&["rand", "fastrand"], "For random numbers, use `labrpc::rng`."),
+    (&["parking_lot", "crossbeam", "crossbeam_channel"], "Use `labrpc::sync` and `labrpc::channel`."),
+    (&["bincode", "serde_json"], "To encode a value, use `labrpc::codec`."),
+    (
+        &["tokio", "futures", "itertools", "anyhow", "thiserror", "lazy_static", "once_cell"],
+        "Use `std` and `labrpc`.",
+    ),
+];
+
 /// The usual fixes for errors in concurrent code, by error code.
 const USUAL: [(&[&str], &str); 3] = [
     (
@@ -49,16 +61,25 @@ pub(crate) struct CompileError {
 
 impl CompileError {
     /// The fix, if the message leaves no doubt about the cause.
-    pub(crate) fn known_fix(&self) -> Option<&'static str> {
+    pub(crate) fn known_fix(&self) -> Option<String> {
+        if matches!(self.code.as_deref(), Some("E0432" | "E0433")) {
+            for (crates, instead) in OTHER_CRATES {
+                if crates.iter().any(|name| self.message.contains(&format!("`{name}`"))) {
+                    return Some(format!(
+                        "The labs use no other crates, so do not run `cargo add`. {instead}"
+                    ));
+                }
+            }
+        }
         let matches = |fragments: &[&str]| fragments.iter().all(|fragment| self.message.contains(fragment));
-        KNOWN.iter().find(|(fragments, _)| matches(fragments)).map(|(_, fix)| *fix)
+        KNOWN.iter().find(|(fragments, _)| matches(fragments)).map(|(_, fix)| fix.to_string())
     }
 
     /// The error, and what to do about it.
     pub(crate) fn hint(&self) -> String {
         let code = self.code.as_deref();
         let usual = USUAL.iter().find(|(codes, _)| code.is_some_and(|code| codes.contains(&code)));
-        let advice = self.known_fix().map(String::from).unwrap_or_else(|| {
+        let advice = self.known_fix().unwrap_or_else(|| {
             let usual = usual.map_or("Fix this error first: it may have caused the others.", |(_, fix)| fix);
             let explain =
                 code.map(|code| format!("\n`rustc --explain {code}` describes this error, with examples."));
@@ -112,8 +133,19 @@ mod tests {
         assert!(fix("unresolved import `crate::Started`").unwrap().contains("`EntryId`"));
         assert_eq!(fix("unresolved import `crate::Start`"), None);
         let on_guard = "no method named `unwrap` found for struct `labrpc::sync::MutexGuard<'_, State>` in the current scope";
-        assert_eq!(fix(on_guard), Some(NO_POISONING));
+        assert_eq!(fix(on_guard), Some(NO_POISONING.into()));
         assert_eq!(fix("no method named `unwrap` found for struct `Vec<u64>` in the current scope"), None);
+    }
+
+    #[test]
+    fn a_missing_crate_gets_its_replacement_and_a_missing_import_nothing() {
+        let fix = |code, message| error(Some(code), message).known_fix();
+        assert!(
+            fix("E0433", "cannot find module or crate `log` in this scope").unwrap().contains("`tracing`")
+        );
+        assert!(fix("E0432", "unresolved import `rand`").unwrap().contains("`labrpc::rng`"));
+        assert_eq!(fix("E0433", "cannot find module or crate `thread` in this scope"), None);
+        assert_eq!(fix("E0609", "no field `log` on type `State`"), None);
     }
 
     #[test]

@@ -3,6 +3,7 @@
 //! Each screen is rendered as text for a terminal of a given width, and printed by the caller.
 
 pub(crate) mod answers;
+mod compiler_errors;
 pub(crate) mod dashboard;
 mod fields;
 mod grades;

@@ -60,7 +60,8 @@ impl WatchBody {
         match self {
             // A report leaves its commands for the terminal to wrap, but the interactive screen would cut them off.
             WatchBody::Report(report) => fitted(&rendered(report, width), width),
-            WatchBody::Error(text) | WatchBody::Guidance(text) => fitted(text, width),
+            WatchBody::Error(text) => super::compiler_errors::laid_out(text, width),
+            WatchBody::Guidance(text) => fitted(text, width),
         }
     }
 }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use labgrading::file_hash;
 
-use super::stamps::Stamps;
+use super::stamps::{Stamps, manifests};
 use crate::kit::{Code, Kit};
 use crate::students;
 
@@ -20,7 +20,7 @@ const SETTLE_TIME: Duration = Duration::from_millis(50);
 /// The content of the labs' files at one time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Snapshot {
-    /// The hash of the labs' source folders. Saved grades are out of date if anything in them changes.
+    /// The hashes of the labs' source folders and manifests. A change to a manifest can end a compile error, or cause one.
     source: Option<String>,
     /// The hash of each graded file, by path. A hash is `None` if the files cannot be read.
     graded: BTreeMap<String, Option<String>>,
@@ -40,7 +40,11 @@ impl Snapshot {
 }
 
 fn source(kit: &Kit) -> Option<String> {
-    kit.source_of(Code::STUDENT, students::labs()).ok()
+    let mut hashes = kit.source_of(Code::STUDENT, students::labs()).ok()?;
+    for manifest in manifests(kit) {
+        hashes += &file_hash(&manifest).unwrap_or_default();
+    }
+    Some(hashes)
 }
 
 /// Reports each change once two polls in a row have seen the same content. Editors truncate or rename a file while they
@@ -135,6 +139,14 @@ mod tests {
         assert_eq!(["", "new", "new", "new", "new"].map(&mut poll_after), [false, false, true, false, false]);
         fs::remove_dir_all(kit.root().join("labraft")).unwrap();
         assert_eq!([(); 4].map(|()| poller.poll()), [false, true, false, false]);
+    }
+
+    #[test]
+    fn an_edit_to_a_manifest_is_a_change() {
+        let (_folder, kit) = small_kit();
+        let mut poller = Poller::new(&kit);
+        write(&kit, "labraft/Cargo.toml", "log");
+        assert_eq!([(); 3].map(|()| poller.poll()), [false, true, false]);
     }
 
     #[test]

@@ -72,7 +72,17 @@ fn read(kit: &Kit) -> Option<Vec<(PathBuf, Stamp)>> {
             stamps.push((file, stamp));
         }
     }
+    for manifest in manifests(kit) {
+        if let Ok(file) = fs::metadata(&manifest) {
+            stamps.push((manifest, Stamp::of(&file)));
+        }
+    }
     Some(stamps)
+}
+
+/// The `Cargo.toml` of each lab.
+pub(super) fn manifests(kit: &Kit) -> impl Iterator<Item = PathBuf> {
+    students::labs().into_iter().map(|lab| kit.root().join(&lab.package).join("Cargo.toml"))
 }
 
 #[cfg(test)]
