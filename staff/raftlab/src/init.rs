@@ -61,8 +61,10 @@ fn write(folder: &Path, place: &Path, files: &Files) -> Result<(), Error> {
         (folder.display().to_string(), format!("  cd {}\n", quoted(folder)))
     };
     let note = note_on_answers(files);
+    let has_repository = place.ancestors().any(|folder| folder.join(".git").exists());
+    let git = if has_repository { "" } else { "  git init\n" };
     put(format_args!(
-        "{what} is your lab kit. You will write Raft in it, then a key-value store on top.\n{note}\n{}\n{enter}  cargo lab\n\n\
+        "{what} is your lab kit. You will write Raft in it, then a key-value store on top.\n{note}\n{}\n{enter}{git}  cargo lab watch\n\n\
          The first run builds the kit, which takes a minute or two.\n",
         painted(STRONG, "Next:")
     ));

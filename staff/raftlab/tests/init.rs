@@ -23,7 +23,7 @@ fn a_kit_is_written_once_and_then_updated() {
     let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let kit = folder.path().join("labs");
     let (is_done, said) = init(folder.path(), "labs");
-    assert!(is_done && said.contains("  cd labs\n  cargo lab\n"), "{said}");
+    assert!(is_done && said.contains("  cd labs\n  git init\n  cargo lab watch\n"), "{said}");
     let (work, own) = (kit.join("labraft/src/raft.rs"), kit.join("tests/harness/core/src/runner/run.rs"));
     let shipped = fs::read(&own).expect("the kit has it");
     fs::write(&work, "my work").expect("it can be written");
