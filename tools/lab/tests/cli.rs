@@ -94,7 +94,7 @@ fn state_outside_of_the_servers_is_refused_before_anything_is_built() {
 }
 
 #[test]
-fn the_status_screen_and_the_hints_follow_the_same_failure() {
+fn after_an_edit_the_status_screen_and_the_hints_follow_the_last_test_shown() {
     let target = tempfile::tempdir().expect("a temporary folder can be made");
     let grade = |rule: Option<&str>| {
         serde_json::json!({
@@ -108,8 +108,6 @@ fn the_status_screen_and_the_hints_follow_the_same_failure() {
     // The follower always truncates its log.
     grades["2b::refused_votes_keep_timer"] = grade(Some("UP_TO_DATE_VOTE"));
     grades["2b::old_append_after_newer"] = grade(Some("ONLY_CONFLICTS_GO"));
-    // Otherwise the earlier task would come first.
-    grades["2b::old_append_after_newer"]["is_regression"] = true.into();
     fs::create_dir(target.path().join("lab")).expect("a folder can be made");
     fs::write(target.path().join("lab/status.json"), serde_json::json!({ "tests": grades }).to_string())
         .expect("it can be written");
@@ -117,9 +115,17 @@ fn the_status_screen_and_the_hints_follow_the_same_failure() {
         let output = lab_in(&workspace(), arguments).env("CARGO_TARGET_DIR", target.path()).output();
         String::from_utf8_lossy(&output.expect("the command can be run").stdout).into_owned()
     };
+    // These grades are of other files, so they do not say where the learner is.
     let status = run(&[]);
-    assert!(status.contains("still to do\n  FAIL         2b::old_append_after_newer\n"), "{status}");
+    assert!(
+        status.contains("Run `cargo lab watch` or `cargo lab test`") && !status.contains("Next:"),
+        "{status}"
+    );
+    fs::write(target.path().join("lab/focus.json"), r#""2b::old_append_after_newer""#)
+        .expect("it can be written");
+    let status = run(&[]);
     assert!(status.contains("\nNext: 2b::old_append_after_newer, task 4 "), "{status}");
+    assert!(status.contains("Outdated: your code has changed"), "{status}");
     assert_snapshot!(run(&["hint"]) + &run(&["hint", "2b::refused_votes_keep_timer"]));
     assert!(run(&["hint", "2b::task_4"]).starts_with("Hints for task 4 of 2B, 1 of 4\n"));
 }

@@ -275,9 +275,15 @@ fn stages_with_todos(code: &str) -> BTreeSet<&str> {
     find_todos(code).into_iter().filter_map(|(_, message)| message?.get(..2)).collect()
 }
 
-/// Records that all tests of these stages have passed.
+/// Edits the labs of these stages, and records that an earlier version passed all their tests.
 fn record_as_passed(kit: &Path, stages: &[&str]) {
     let catalog = Catalog::load().expect("it is valid");
+    for stage in stages {
+        let file = kit.join(&catalog.stage(stage).expect("it exists").file);
+        if file.exists() {
+            fs::write(&file, read(&file) + "// Mine.\n").expect("it can be written");
+        }
+    }
     let passed = json!({"source": "", "summary": "", "cause": "", "is_line": false});
     let tests = catalog.tests.iter().filter(|test| stages.contains(&test.stage()));
     let tests: Map<_, _> = tests.map(|test| (test.id.clone(), passed.clone())).collect();
@@ -304,15 +310,7 @@ fn applying_an_answer_backs_up_a_module_that_is_a_folder() {
     }
     assert_eq!(read(&kit.join("labkv/src/server.rs")), server);
 
-    // What the new code cannot pass would otherwise count as a regression.
-    let grades = read(&kit.join(".raftlab/progress.json"));
-    assert!(grades.contains("2a::fault_storm") && grades.contains("2b::applies_in_order"), "{grades}");
-    assert!(
-        ["2b::refused_by_later_term", "2b::fault_storm", "2c::", "3a::"]
-            .iter()
-            .all(|id| !grades.contains(id)),
-        "{grades}"
-    );
+    expect(kit, &["answer"], 0, "// The answer to task 3 of 2B");
 
     assert!(apply(kit, &["2b", "2"]).starts_with("Your files already have"));
     assert!(!kit.join(".raftlab/backups/2").exists());
