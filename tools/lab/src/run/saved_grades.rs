@@ -186,7 +186,7 @@ impl Changes {
         let was_open = before.is_open(&test.id);
         if grade.class.is_none() && was_open {
             self.green.push(test.id.clone());
-        } else if grade.is_open() && !was_open {
+        } else if grade.is_open() && !was_open && grade.class != Some(Class::NotStarted) {
             self.red.push(test.id.clone());
         }
         if !grade.is_open() && (was_open || old.is_some_and(|old| old.is_short(test))) {

@@ -156,7 +156,7 @@ impl<'a> History<'a> {
         if !own.is_empty() {
             confirm(&own)?;
         }
-        // A record holds only for exactly its files, so one that is left over does no harm.
+        present.applied.retain(|id, _| !next.labs.contains_key(id));
         present.applied.extend(next.applied);
         let record = json(&present.applied);
         let choice = json(&next.choice);

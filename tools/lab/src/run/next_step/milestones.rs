@@ -14,12 +14,14 @@ const MANY_SEEDS: u64 = 1000;
 const LAST_PAGE: &str = "To check what you have learned, read handouts/src/done.md\n";
 
 impl<'a> Work<'a> {
-    /// The stages that the added grades have completed. Mending one that a later stage has left behind is no news.
+    /// The stages that the added grades have completed. Mending one whose successor is under way is no news.
     pub(crate) fn completed(&self) -> Vec<&'a Stage> {
         let is_new = |stage: &Stage| self.changes.improved.contains(&stage.id) && self.is_done(&stage.id);
         let is_left_behind = |stage: &Stage| {
-            let mut later = self.catalog.stages.iter().filter(|later| builds_on(&later.id, &stage.id));
-            later.any(|later| last_working_task(self.catalog, &self.latest, &later.id) > 0 && !is_new(later))
+            let next = self.route().into_iter().find(|later| builds_on(&later.id, &stage.id));
+            next.is_some_and(|next| {
+                last_working_task(self.catalog, &self.latest, &next.id) > 0 && !is_new(next)
+            })
         };
         self.own_stages().filter(|stage| is_new(stage) && !is_left_behind(stage)).collect()
     }
