@@ -82,7 +82,7 @@ fn read(kit: &Kit) -> Option<Vec<(PathBuf, Stamp)>> {
 
 /// The `Cargo.toml` of each lab.
 pub(super) fn manifests(kit: &Kit) -> impl Iterator<Item = PathBuf> {
-    students::labs().into_iter().map(|lab| kit.root().join(&lab.package).join("Cargo.toml"))
+    students::labs().iter().map(|lab| kit.root().join(&lab.package).join("Cargo.toml"))
 }
 
 #[cfg(test)]
