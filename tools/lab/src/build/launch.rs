@@ -53,7 +53,8 @@ pub fn relaunch(command: &[&str]) -> Result<Option<u8>, Error> {
             cargo.arg("--quiet");
         } else {
             say(format_args!("Cargo's target folder is shared, so this kit builds in\n  {}", own.display()));
-            if is_owner {
+            // Without the claim, the grades would look like someone else's files.
+            if is_owner && claim(&own, kit.root()) {
                 saved_grades::carry(&target, &own)?;
             }
         }
