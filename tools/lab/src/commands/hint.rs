@@ -213,6 +213,7 @@ fn diagnosis(
             let table = catalog.stage(test.stage()).and_then(|stage| chapters::causes_link(kit, stage));
             table.map(|link| format!("For the usual causes, see {link}\n")).unwrap_or_default()
         }
+        [only] if only.ends_with('?') => format!("A possible cause: {only}\n"),
         [only] => format!("A possible cause: {only}.\n"),
         several => format!("Possible causes:\n  - {}\n", several.join("\n  - ")),
     };

@@ -12,7 +12,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
             "the request is built after the lock was released, or a candidate does not record its own vote";
         LEADER_ELECTED: "`voted_for` is not cleared in a new term, or the election timeouts are nearly identical";
         LEADER_ELECTED, STANDS_WITHOUT_LEADER:
-            "the timer thread has exited, or something keeps resetting the timer";
+            "the timer thread was never spawned or has exited, or something keeps resetting the timer";
         TIMEOUTS_ARE_RANDOM:
             "starting an election does not reset the timer, or the timeout is not drawn again for each election";
         REPLY_KEEPS_TIMER:
@@ -63,7 +63,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         CALLS_KEEP_TIMER: "a `select!` loop creates its timeout anew in each turn, so every event restarts it";
         GET_STATE_RETURNS, START_RETURNS, REQUEST_ANSWERED [Blocked]:
             "a lock is held while sending to the service, or across an RPC";
-        FEW_MESSAGES, SENT_ABOUT_ONCE: "every request resends the whole log: does `next_index` ever advance?";
+        FEW_MESSAGES, SENT_ABOUT_ONCE: "the heartbeat interval is too short; or `next_index` never advances, so every request resends the whole log";
         CALLS_DO_NOT_WAIT: "`start` waits for the commit, or a lock is held across a sleep or an RPC";
         HEARTBEATS_GO_ON: "a follower's heartbeats wait for the previous call to return";
         EACH_COMMITTED_SOON: "after a reply, the leader does not check for commands that arrived in the meantime";

@@ -161,9 +161,9 @@ fn too_many(from: ServerId, to: ServerId, sent: u64, span: Duration, limit: u64,
         rule::FEW_MESSAGES,
         "a heartbeat about every 100 ms, plus one for each command, rejection, late reply or lost message",
         format!(
-            "S{from} sent {sent} heartbeats to S{to} within {} ms; the limit is {limit}{extra}.\nAre several \
-             threads sending them? Is a thread catching up on heartbeats that it missed while the server was \
-             paused?",
+            "S{from} sent {sent} heartbeats to S{to} within {} ms; the limit is {limit}{extra}.\nIs the interval \
+             too short, or are several threads sending them? Is a thread catching up on heartbeats that it \
+             missed while the server was paused?",
             span.as_millis()
         ),
     )
