@@ -5,6 +5,7 @@ use labgrading::Catalog;
 use crate::error::Error;
 use crate::exit::PASSED;
 use crate::kit::{Code, Kit};
+use crate::run::compile_error;
 use crate::run::next_step::Work;
 use crate::show;
 use crate::terminal::{self, Size, put};
@@ -22,7 +23,11 @@ pub fn status(catalog: &Catalog, kit: &Kit, codes: &[Code]) -> Result<u8, Error>
 pub(super) fn text(catalog: &Catalog, kit: &Kit, codes: &[Code], size: Size) -> Result<String, Error> {
     let work = Work::read(catalog, kit, codes)?;
     let test = work.place().map(|place| place.test);
-    Ok(show::status(catalog, &work.latest, test, |stage| work.origin(stage), &work.describe(""), size))
+    let mut next = work.describe("");
+    if compile_error::current(kit)?.is_some() {
+        next.insert_str(0, "Your code does not compile. `cargo lab hint` explains the first error.\n");
+    }
+    Ok(show::status(catalog, &work.scores(), test, |stage| work.origin(stage), &next, size))
 }
 
 /// The size to fit. A file or a pipe is unlimited, unless `COLUMNS` asks for a terminal's layout.

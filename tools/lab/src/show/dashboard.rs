@@ -103,7 +103,7 @@ impl Dashboard<'_> {
         match self.progress {
             Some(progress) => (DULL, format!("Grading... {progress}")),
             None if matches!(body, WatchBody::Error(_)) => {
-                (BAD, "Your code cannot be run. Fix the first error, and save.".into())
+                (BAD, "Your code cannot be run. Fix the first error (Esc shows it), and save.".into())
             }
             None if way_on.is_some() => (anstyle::Style::new(), way_on.clone().unwrap_or_default()),
             None if !changes.red.is_empty() => (BAD, format!("Newly red: {}", some(&changes.red, 1))),

@@ -128,7 +128,9 @@ impl<'a> Session<'a> {
             (before, now) => before == now,
         };
         let is_new = !is_same || before.is_outdated != self.screen.is_outdated;
-        if is_new && matches!(self.pane, Pane::Main | Pane::Text(_)) {
+        let task = |screen: &WatchScreen<'a>| screen.task.map(|test| (test.stage(), owning_task(test)));
+        let is_other_task = matches!(self.pane, Pane::Task(_)) && task(&before) != task(&self.screen);
+        if is_other_task || (is_new && matches!(self.pane, Pane::Main | Pane::Text(_))) {
             self.show(Pane::Main);
         }
     }

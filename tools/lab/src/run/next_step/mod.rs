@@ -167,6 +167,17 @@ impl<'a> Work<'a> {
         self.is_skeleton(lab) || self.version.applied.contains(lab)
     }
 
+    /// The grades to show. Once a stage has a current one that is open, its outdated passes would only mislead.
+    pub(crate) fn scores(&self) -> SavedGrades {
+        let mut scores = self.latest.clone();
+        for test in self.catalog.tests.iter().filter(|test| !self.is_graded(test)) {
+            if self.current.of_stage(test.stage()).any(SavedGrade::is_open) {
+                scores.tests.remove(&test.id);
+            }
+        }
+        scores
+    }
+
     pub(crate) fn origin(&self, stage: &Stage) -> Origin {
         let is_answered =
             self.catalog.tests_of(&stage.id).all(|test| self.version.answered.contains(&test.id));
@@ -176,7 +187,7 @@ impl<'a> Work<'a> {
             Origin::Answer
         } else if self.is_given(stage) {
             Origin::Kit
-        } else if results(&self.latest) > results(&self.current) {
+        } else if results(&self.scores()) > results(&self.current) {
             Origin::Outdated
         } else {
             Origin::Student

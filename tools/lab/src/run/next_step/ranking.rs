@@ -58,9 +58,13 @@ pub(crate) fn choose<'a>(
     })
 }
 
-/// A test of the task to work on. That is `test`, unless it belongs to a later task and has only found a panic.
+/// A test of the task to work on. That is `test`, unless it has only found a panic, which may be in any code that it runs.
 pub(crate) fn task_of<'a>(catalog: &'a Catalog, grades: &SavedGrades, test: &'a Test) -> &'a Test {
     if relevance(catalog, grades, test) != Relevance::EarlyPanic {
+        if failure(grades, test).is_some_and(is_general) && owning_task(test) != due_task(test) {
+            let mut checkpoints = own_checkpoints(catalog, test.stage());
+            return checkpoints.find(|other| owning_task(other) == due_task(test)).unwrap_or(test);
+        }
         return test;
     }
     let open =

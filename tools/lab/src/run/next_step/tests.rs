@@ -158,6 +158,36 @@ fn a_failure_that_may_wait_says_how_to_go_on() {
 }
 
 #[test]
+fn a_choice_that_leads_to_another_stage_says_how_to_go_back() {
+    let catalog = sample_catalog();
+    let grades = [("2a 2b", pass()), ("2b::backup 2c", fail(Class::Safety))];
+    let text = |stage| choosing(stage, work(&catalog, "", &grades)).describe("");
+    assert!(
+        text("2d")
+            .contains("You chose 2D, which needs this stage. To go back: cargo lab watch 2b\nNext: 2c::")
+    );
+    assert!(!text("2c").contains("You chose"));
+}
+
+#[test]
+fn outdated_passes_are_not_added_to_the_score_of_a_stage_that_fails() {
+    let catalog = sample_catalog();
+    let work = work(&catalog, "", &[("2a 2b", old(pass())), ("2a::vote_table", fail(Class::Safety))]);
+    let scores = work.scores();
+    assert!(!scores.has_passed("2a::re_election") && scores.has_passed("2b::backup"));
+    let origins = ["2a", "2b"].map(|id| work.origin(catalog.stage(id).unwrap()));
+    assert_eq!(origins, [Origin::Student, Origin::Outdated]);
+}
+
+#[test]
+fn a_panic_leaves_the_learner_at_the_task_after_which_its_test_can_pass() {
+    let catalog = sample_catalog();
+    let panic = SavedGrade { rule: Some("NO_PANIC".into()), ..fail(Class::Safety) };
+    let text = work(&catalog, "", &[("2a", pass()), ("2a::counts_votes", panic)]).describe("");
+    assert!(text.contains("Next: 2a::counts_votes, task 4 "), "{text}");
+}
+
+#[test]
 fn a_choice_ends_when_it_passes() {
     let catalog = sample_catalog();
     let mut work = work(&catalog, "", &[("2a 2b 2c 2d", pass()), ("2e 3a", fail(Class::Safety))]);

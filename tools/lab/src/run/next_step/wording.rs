@@ -86,8 +86,18 @@ impl Work<'_> {
         Some(format!("Also failing: {}{more}", failures.first()?.id))
     }
 
-    /// Says how to go on, if the next stage can do without all that fails in this one.
+    /// Says how to go on, if the next stage can do without all that fails in this one. If a choice has led past an earlier
+    /// failure to a stage that was not chosen, says how to go back.
     pub(crate) fn way_on(&self, Place { stage, test, .. }: Place<'_>) -> Option<String> {
+        if let Some(chosen) = self.choice().stage.filter(|chosen| *chosen != stage.id)
+            && let Some(left) = self.earlier_failures(stage).first()
+        {
+            let chosen = chosen.to_uppercase();
+            return Some(format!(
+                "You chose {chosen}, which needs this stage. To go back: cargo lab watch {}",
+                left.stage()
+            ));
+        }
         failure(&self.current, test)?;
         let mut checkpoints = self.catalog.tests_of(&stage.id).filter(|test| test.is_checkpoint);
         if checkpoints.any(|test| !self.is_graded(test) || self.is_blocking(test)) {

@@ -110,13 +110,17 @@ impl<'a> Guide<'a> {
         let number = owning_task(place.task);
         match self.news.fixed {
             Some(fixed) if self.is_next_task(place) => {
-                Some(format!("{} now passes. Next: task {} (press b).", fixed.id, number?))
+                let stage = place.stage.id.to_uppercase();
+                Some(format!("{} now passes. Next: task {} of {stage} (press b).", fixed.id, number?))
             }
             Some(fixed) => Some(format!("{} now passes. Another test fails:", fixed.id)),
             None => match self.work.blocking_todo(place.task) {
                 Some((location, _)) => Some(format!("Task {} still has a `todo!`, at {location}.", number?)),
+                None if self.work.changes().red.contains(&place.test.id) => {
+                    Some("This test passed before your last save.".into())
+                }
                 None if self.is_next_task(place) => {
-                    Some(format!("You are at task {}. Press b to read what to write.", number?))
+                    Some(format!("You are at task {}. Press b to read about it.", number?))
                 }
                 None => None,
             },
