@@ -58,6 +58,8 @@ fn a_lab_and_a_stage_are_added_by_their_files_and_their_entries() {
         copy_folder(&toy.join(folder), &kit.join(folder));
     }
     fs::write(&catalog, catalogue(&format!("{lab}{stage}"))).expect("it can be written");
+    let manifest = read(&kit.join("Cargo.toml")).replacen("\nmembers = [", "\nmembers = [\"labtoy\",", 1);
+    fs::write(kit.join("Cargo.toml"), manifest).expect("it can be written");
 
     // When named explicitly, they are built and graded.
     let (exit, said, trouble) = cargo_lab(kit, &["test", "9a", "2x", "--solution"]);
