@@ -46,7 +46,10 @@ impl<'a> Work<'a> {
                 return self.at(first, false);
             }
             if let Some(test) = self.obstacle(stage, &route) {
-                return self.at(test, false);
+                return match self.ungraded_prerequisite(test, &route) {
+                    Some(earlier) => Position::Ungraded(earlier),
+                    None => self.at(test, false),
+                };
             }
             // A test that passes suggests that the stages below it are written.
             let is_behind = route.iter().any(|later| {
@@ -72,6 +75,13 @@ impl<'a> Work<'a> {
     fn at(&self, test: &'a Test, is_outdated: bool) -> Position<'a> {
         let stage = self.catalog.stage(test.stage()).expect("every test has a stage");
         Position::At(Place { stage, test, task: task_of(self.catalog, &self.latest, test), is_outdated })
+    }
+
+    /// The earlier stage at whose `todo!` a test has stopped, if only a run can tell the learner's task in that stage.
+    fn ungraded_prerequisite(&self, test: &Test, route: &[&'a Stage]) -> Option<&'a Stage> {
+        let todo = self.current.tests.get(&test.id)?.unwritten()?;
+        let stage = route.iter().find(|stage| todo.is_of(&stage.id) && builds_on(test.stage(), &stage.id))?;
+        self.current.of_stage(&stage.id).next().is_none().then_some(stage)
     }
 
     fn chosen_stage(&self) -> Option<&'a Stage> {

@@ -188,6 +188,13 @@ fn a_panic_leaves_the_learner_at_the_task_after_which_its_test_can_pass() {
 }
 
 #[test]
+fn a_todo_of_a_prerequisite_that_has_not_run_names_that_stage() {
+    let catalog = sample_catalog();
+    let text = choosing("3a", work(&catalog, TEXT, &[("3a", stop("2B: two"))])).describe("");
+    assert!(text.starts_with("Next: 2B ") && text.ends_with("cargo lab test 2b\n"), "{text}");
+}
+
+#[test]
 fn a_choice_ends_when_it_passes() {
     let catalog = sample_catalog();
     let mut work = work(&catalog, "", &[("2a 2b 2c 2d", pass()), ("2e 3a", fail(Class::Safety))]);
