@@ -24,7 +24,7 @@ fn a_kit_is_written_once_and_then_updated() {
     let kit = folder.path().join("labs");
     let (is_done, said) = init(folder.path(), "labs");
     assert!(is_done && said.contains("  cd labs\n  git init\n  cargo lab watch\n"), "{said}");
-    let (work, own) = (kit.join("labraft/src/raft.rs"), kit.join("tests/harness/core/src/runner/run.rs"));
+    let (work, own) = (kit.join("labraft/src/raft.rs"), kit.join("tests/harness/core/src/judge/run.rs"));
     let shipped = fs::read(&own).expect("the kit has it");
     fs::write(&work, "my work").expect("it can be written");
     fs::write(&own, "changed").expect("it can be written");
@@ -35,7 +35,7 @@ fn a_kit_is_written_once_and_then_updated() {
     }
     assert_eq!(fs::read(&work).expect("it is there"), b"my work");
     assert_eq!(fs::read(&own).expect("it is there"), shipped);
-    let copy = kit.join(".raftlab/backups/1/tests/harness/core/src/runner/run.rs");
+    let copy = kit.join(".raftlab/backups/1/tests/harness/core/src/judge/run.rs");
     assert_eq!(fs::read(copy).expect("it was kept"), b"changed");
     assert!(!kit.join("labs").exists());
     for (here, name, why) in

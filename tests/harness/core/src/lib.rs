@@ -21,7 +21,6 @@ mod warnings;
 // One run: what is recorded, and what a test body can do.
 mod context;
 mod deadline;
-mod execution;
 mod fault_selection;
 mod observers;
 mod probes;
@@ -29,7 +28,6 @@ mod profile;
 mod recorder;
 mod run_limits;
 mod task;
-mod variables;
 mod workload;
 
 // Fault injection.
@@ -45,7 +43,13 @@ mod system;
 // Support for simple servers that need no harness of their own.
 mod basic_cluster;
 
-// Runs a test on its seeds, shrinks a failure, and writes the report.
+// Runs a test on its seeds, and decides whether it passes.
+mod judge;
+
+// Explains a failure.
+mod diagnosis;
+
+// The entry points, which call both.
 pub mod runner;
 
 pub use labgrading::Scope;

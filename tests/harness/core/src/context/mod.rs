@@ -18,15 +18,15 @@ use parking_lot::Mutex;
 
 use self::involvement::Involved;
 use crate::deadline::Deadline;
-use crate::execution::ExecutionRecorder;
 use crate::fact::Fact;
 use crate::fault_selection::FaultSelection;
 use crate::nodes::Nodes;
 use crate::probes::Probes;
+use crate::recorder::execution::ExecutionRecorder;
+use crate::recorder::variables::Inspection;
 use crate::recorder::{Decoder, OpenTrace, Recorder, ServiceDecoder, SharedServiceDecoder};
 use crate::rule::Rule;
 use crate::task::Task;
-use crate::variables::Inspection;
 use crate::violation::Violation;
 use crate::warnings::Warnings;
 

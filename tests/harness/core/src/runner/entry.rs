@@ -15,12 +15,14 @@ use labrpc::{Fatal, on_fatal};
 use labtrace::TraceFile;
 use parking_lot::Mutex;
 
-use super::grader::{Decided, Grader, Judged, Traces, keep_option};
-use super::kit_panics;
-use super::report::{RunDetails, report};
-use super::reruns::interrupted_rerun;
-use super::run::{RunSpec, SeedRun, run_seed};
-use super::scenario::Scenario;
+use super::grade::grade;
+use crate::diagnosis::report::{RunDetails, report};
+use crate::diagnosis::reruns::interrupted_rerun;
+use crate::diagnosis::{Decided, Diagnoser, Explained, Traces, keep_option};
+use crate::judge::is_repeatable;
+use crate::judge::kit_panics;
+use crate::judge::run::{RunSpec, SeedRun, run_seed};
+use crate::judge::scenario::Scenario;
 
 /// Set by `cargo lab` for the processes it starts.
 const REQUEST_ON_STDIN: &str = "LAB_ORDER_ON_STDIN";
@@ -75,10 +77,10 @@ impl Entry {
         let chosen = SeedRange::from_environment().unwrap_or_else(|why| fail_quietly(&format!("{why}\n")));
         let seeds = chosen.unwrap_or(DEFAULT_SEEDS);
         // Other tests share this process, so no `Debug` code may run in it.
-        let grader =
-            Grader { run, replay_suffix: self.replay_suffix, traces: Traces::None, before_watching: None };
+        let diagnoser =
+            Diagnoser { run, replay_suffix: self.replay_suffix, traces: Traces::None, before_watching: None };
         let mut warn = |warning: Warning, _| eprintln!("warning: seed {}: {}", warning.seed, warning.seen);
-        if let Outcome::Failed(failure) = grader.grade(seeds, &mut |_, _| {}, &mut warn).outcome {
+        if let Outcome::Failed(failure) = grade(diagnoser, seeds, &mut |_, _| {}, &mut warn).outcome {
             fail_quietly(&failure.report);
         }
     }
@@ -93,8 +95,11 @@ pub fn repeat_report(test: &Test, scenario: &Scenario) -> Option<String> {
     let run = RunSpec::new(test, scenario);
     let first = run_seed(run, 1);
     assert!(first.outcome.is_ok(), "the script fails: {:?}", first.outcome);
-    let grader = Grader { run, replay_suffix: "", traces: Traces::None, before_watching: None };
-    match grader.check_repeatable(&first).outcome {
+    if is_repeatable(run, &first) {
+        return None;
+    }
+    let diagnoser = Diagnoser { run, replay_suffix: "", traces: Traces::None, before_watching: None };
+    match diagnoser.not_repeatable(first.seed).outcome {
         Outcome::Passed => None,
         Outcome::Failed(failure) => Some(failure.report),
     }
@@ -132,30 +137,30 @@ fn end_with_report(fatal: &Fatal) {
         return;
     };
     let run = RunSpec::new(&entry.test, &entry.scenario);
-    let grader = Grader {
+    let diagnoser = Diagnoser {
         run,
         replay_suffix: &request.replay_suffix,
         traces: Traces::Failures,
         before_watching: None,
     };
-    let (mut judged, ended) = match interrupted_rerun().zip(DECIDED.lock().clone()) {
-        Some((recorded, decided)) => (grader.without_variables(&recorded, &decided), recorded),
-        None => (grader.fatal(&ended, &violation), ended),
+    let (mut explained, ended) = match interrupted_rerun().zip(DECIDED.lock().clone()) {
+        Some((recorded, decided)) => (diagnoser.without_variables(&recorded, &decided), recorded),
+        None => (diagnoser.fatal(&ended, &violation), ended),
     };
-    send_trace(&request, judged.trace.take());
-    send_verdict(&request, &ended, &judged, &entry.source);
+    send_trace(&request, explained.trace.take());
+    send_verdict(&request, &ended, &explained, &entry.source);
 }
 
 /// Sends the outcome of a test that ends with this run.
-fn send_verdict(request: &RunRequest, last: &SeedRun, judged: &Judged, source: &str) {
+fn send_verdict(request: &RunRequest, last: &SeedRun, explained: &Explained, source: &str) {
     // A median fails the test, but none of its seeds.
-    if last.outcome.is_err() || judged.outcome == Outcome::Passed {
-        send(request, &seed_record(last, judged.outcome.clone()));
+    if last.outcome.is_err() || explained.outcome == Outcome::Passed {
+        send(request, &seed_record(last, explained.outcome.clone()));
     }
-    send_finished(request, judged, source);
+    send_finished(request, explained, source);
 }
 
-fn send_finished(request: &RunRequest, Judged { outcome, report, .. }: &Judged, source: &str) {
+fn send_finished(request: &RunRequest, Explained { outcome, report, .. }: &Explained, source: &str) {
     let finished = Record::Finished { outcome: outcome.clone(), source: source.into() };
     let mut text = format_record_with(&request.nonce, &finished, report.as_ref());
     if std::env::var_os(Usage::VARIABLE).is_some() {
@@ -200,27 +205,27 @@ fn answer(run: RunSpec<'_>, request: &RunRequest, source: &str) {
     let replay_suffix = format!("{}{}", keep_option(request.keep.as_deref()), request.replay_suffix);
     let before_watching = |recorded: &SeedRun, decided: Decided| {
         // `cargo lab` uses the last verdict. This one remains if the rerun aborts, which no hook can intercept.
-        send_verdict(request, recorded, &decided.judged, source);
+        send_verdict(request, recorded, &decided.explained, source);
         *DECIDED.lock() = Some(decided);
     };
-    let grader =
-        Grader { run, replay_suffix: &replay_suffix, traces, before_watching: Some(&before_watching) };
+    let diagnoser =
+        Diagnoser { run, replay_suffix: &replay_suffix, traces, before_watching: Some(&before_watching) };
     let graded = kit_panics::caught(|| {
-        let mut after_seed = |seed_run: &SeedRun, judged: Judged| {
-            send_trace(request, judged.trace);
-            send(request, &seed_record(seed_run, judged.outcome));
+        let mut after_seed = |seed_run: &SeedRun, explained: Explained| {
+            send_trace(request, explained.trace);
+            send(request, &seed_record(seed_run, explained.outcome));
         };
-        grader.grade(request.seeds, &mut after_seed, &mut |warning, rule| {
+        grade(diagnoser, request.seeds, &mut after_seed, &mut |warning, rule| {
             write(&format_record_with(&request.nonce, &Record::Warning(warning), rule.id()))
         })
     });
-    let mut judged = graded.unwrap_or_else(|fault| Judged {
+    let mut explained = graded.unwrap_or_else(|fault| Explained {
         outcome: kit_panics::outcome(run.test, &fault),
         report: None,
         trace: None,
     });
-    send_trace(request, judged.trace.take());
-    send_finished(request, &judged, source);
+    send_trace(request, explained.trace.take());
+    send_finished(request, &explained, source);
 }
 
 /// Fails the running test with only this text, without a panic message or backtrace.

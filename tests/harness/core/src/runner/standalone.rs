@@ -6,13 +6,13 @@ use labgrading::{Scope, Test};
 use labrpc::{Config, Fatal};
 use labtrace::{TraceFile, Verdict};
 
-use super::kit_panics;
-use super::question::analysis;
-use super::report::{RunDetails, StoredFailure, findings};
-use super::reruns::{diagnosed, interrupted_rerun};
-use super::run::{RunSpec, SeedRun, run_with};
-use super::scenario::{Scenario, Servers, Style};
 use crate::context::Context;
+use crate::diagnosis::question::analysis;
+use crate::diagnosis::report::{RunDetails, StoredFailure, findings, trace_file};
+use crate::diagnosis::reruns::{diagnosed, interrupted_rerun};
+use crate::judge::kit_panics;
+use crate::judge::run::{RunSpec, SeedRun, run_with};
+use crate::judge::scenario::{Scenario, Servers, Style};
 use crate::recorder::Decoder;
 
 /// A run of one cluster. It owns no rules, so a violation of a rule that has an owner does not fail it.
@@ -95,7 +95,7 @@ impl Standalone {
         });
         Finished {
             hash: run.trace_hash,
-            trace: run.trace_file(&self.test, "", failure.clone()),
+            trace: trace_file(run, &self.test, "", failure.clone()),
             failure: failure.map(|failure| failure.verdict),
         }
     }

@@ -9,13 +9,11 @@ use std::time::Duration;
 use labgrading::{Precautions, Scope, Test};
 use labrpc::constants::{UNREACHABLE_LAB2, UNREACHABLE_LAB3};
 use labrpc::limits::Overrun;
-use labrpc::{Config, Fatal, Recording, Report, ThreadInfo, Turn};
-use labtrace::variables::Watching;
-use labtrace::{Run, Trace, TraceFile};
+use labrpc::{Config, Fatal, Recording, Report, ThreadInfo};
+use labtrace::Trace;
 use parking_lot::Mutex;
 
 use super::kit_panics;
-use super::report::StoredFailure;
 use super::scenario::Scenario;
 use super::simulator_failure::{
     is_self_deadlock, violation_of, violation_of_limit, violation_of_run, violation_of_warning,
@@ -24,10 +22,10 @@ use super::unwritten::not_started;
 use crate::context::{Context, Outputs};
 use crate::fault_selection::FaultSelection;
 use crate::recorder::OpenTrace;
+use crate::recorder::variables::Inspection;
 use crate::rule::{self, Rule};
 use crate::run_limits;
 use crate::source_files;
-use crate::variables::Inspection;
 use crate::violation::{Details, Violation};
 use crate::warnings::Warnings;
 
@@ -43,57 +41,57 @@ const RUNAWAY_COST: u64 = 1 << 32;
 
 /// A test to run.
 #[derive(Clone, Copy)]
-pub(super) struct RunSpec<'a> {
+pub(crate) struct RunSpec<'a> {
     /// The test, from the catalogue.
-    pub(super) test: &'a Test,
+    pub(crate) test: &'a Test,
     /// Its body and setup.
-    pub(super) scenario: &'a Scenario,
+    pub(crate) scenario: &'a Scenario,
     /// The numbers of the storm faults to keep; `None` keeps all.
-    pub(super) keep: Option<&'a [usize]>,
-    pub(super) precautions: Precautions,
+    pub(crate) keep: Option<&'a [usize]>,
+    pub(crate) precautions: Precautions,
 }
 
 impl<'a> RunSpec<'a> {
     /// A run with all its faults, which enforces the precautions.
-    pub(super) fn new(test: &'a Test, scenario: &'a Scenario) -> RunSpec<'a> {
+    pub(crate) fn new(test: &'a Test, scenario: &'a Scenario) -> RunSpec<'a> {
         RunSpec { test, scenario, keep: None, precautions: Precautions::Enforce }
     }
 }
 
 /// The result of a run.
 #[derive(Clone, Debug)]
-pub(super) struct SeedRun {
+pub(crate) struct SeedRun {
     /// The seed.
-    pub(super) seed: u64,
+    pub(crate) seed: u64,
     /// The run's metrics, or the violation that ended it.
-    pub(super) outcome: Result<BTreeMap<String, f64>, Violation>,
+    pub(crate) outcome: Result<BTreeMap<String, f64>, Violation>,
     /// The tolerated violations, at most one per rule.
-    pub(super) warnings: Vec<Violation>,
+    pub(crate) warnings: Vec<Violation>,
     /// The trace hash.
-    pub(super) trace_hash: u64,
+    pub(crate) trace_hash: u64,
     /// The virtual time at the end of the run.
-    pub(super) virtual_time: Duration,
+    pub(crate) virtual_time: Duration,
     /// The number of simulation steps.
-    pub(super) steps: u64,
+    pub(crate) steps: u64,
     /// What the run counts against the budgets for explaining a failure, in steps.
-    pub(super) cost: u64,
+    pub(crate) cost: u64,
     /// The trace, if the run was recorded.
-    pub(super) trace: Option<Trace>,
+    pub(crate) trace: Option<Trace>,
     /// The storm's faults, each with its number.
-    pub(super) faults: Vec<(usize, String)>,
+    pub(crate) faults: Vec<(usize, String)>,
     /// The rule that the run did not tolerate, although it has an owner.
-    pub(super) enforced: Option<Rule>,
+    pub(crate) enforced: Option<Rule>,
     /// True if the run ended while a [`Context::setup`] was under way.
-    pub(super) is_in_setup: bool,
+    pub(crate) is_in_setup: bool,
     /// True if the run ended in its race phase.
-    pub(super) is_in_races: bool,
+    pub(crate) is_in_races: bool,
     /// True if the run ended because a thread waited for a lock that it held itself.
-    pub(super) is_self_deadlock: bool,
+    pub(crate) is_self_deadlock: bool,
 }
 
 impl SeedRun {
     /// The run that a fatal failure has cut short, and its violation.
-    pub(super) fn of_fatal(fatal: &Fatal) -> (SeedRun, Violation) {
+    pub(crate) fn of_fatal(fatal: &Fatal) -> (SeedRun, Violation) {
         let node = ThreadInfo::current().map(|thread| thread.node);
         let violation = match Overrun::current() {
             Some(overrun) => violation_of_limit(&fatal.failure, &overrun, node),
@@ -117,69 +115,28 @@ impl SeedRun {
         (ended, violation)
     }
 
-    /// True if a rerun could add variables or values to the trace. Code that is not written yet has none worth showing.
-    pub(super) fn is_inspectable(&self) -> bool {
-        self.trace.as_ref().is_some_and(|trace| {
-            trace.is_traced() || (trace.watching() == Watching::Available && !self.is_runaway())
-        }) && !is_unwritten(&self.outcome)
+    pub(crate) fn is_unwritten(&self) -> bool {
+        is_unwritten(&self.outcome)
     }
 
-    pub(super) fn is_runaway(&self) -> bool {
+    pub(crate) fn is_runaway(&self) -> bool {
         is_runaway(&self.outcome)
-    }
-
-    /// The trace file, if the run was recorded. `options` are those that replay it.
-    pub(super) fn trace_file(
-        &self,
-        test: &Test,
-        options: &str,
-        failure: Option<StoredFailure>,
-    ) -> Option<TraceFile> {
-        let trace = self.trace.as_ref()?;
-        let run = Run {
-            test: test.id.clone(),
-            seed: self.seed,
-            options: options.into(),
-            hash: format!("{:016x}", self.trace_hash),
-            length_us: self.virtual_time.as_micros() as u64,
-            counts_lines: false,
-        };
-        let Some(StoredFailure { verdict, diagnosis, report, focus }) = failure else {
-            return Some(TraceFile::new(run, trace, None));
-        };
-        let mut file = TraceFile::with_focus(run, trace, Some(verdict), focus);
-        (file.diagnosis, file.report) = (Some(diagnosis), Some(report));
-        Some(file)
     }
 }
 
 /// Runs a test with the given seed.
-pub(super) fn run_seed(run: RunSpec<'_>, seed: u64) -> SeedRun {
+pub(crate) fn run_seed(run: RunSpec<'_>, seed: u64) -> SeedRun {
     run_with(run, Config { record: Recording::Off, ..Config::new(seed) })
 }
 
 /// Like [`run_seed`], but records the run.
-pub(super) fn record_seed(run: RunSpec<'_>, seed: u64) -> SeedRun {
+pub(crate) fn record_seed(run: RunSpec<'_>, seed: u64) -> SeedRun {
     run_with(run, Config { record: Recording::Details, ..Config::new(seed) })
-}
-
-/// Tries a variation of a `failed` run for its report, without recording it. A variation that takes far more steps
-/// than that run would explain nothing, so it fails at a step limit of its own.
-pub(super) fn try_variation(run: RunSpec<'_>, failed: &SeedRun, turn: Option<Turn>) -> SeedRun {
-    /// More than a whole storm takes.
-    const EXTRA_STEPS: u64 = 500_000;
-    let test = &Test { step_limit: run.test.step_limit.min(failed.steps + EXTRA_STEPS), ..run.test.clone() };
-    run_with(RunSpec { test, ..run }, Config { record: Recording::Off, turn, ..Config::new(failed.seed) })
-}
-
-/// Like [`record_seed`], but makes different random choices after a given point.
-pub(super) fn record_diverging(run: RunSpec<'_>, seed: u64, turn: Turn) -> SeedRun {
-    run_with(run, Config { record: Recording::Details, turn: Some(turn), ..Config::new(seed) })
 }
 
 /// Runs a seed to its end. If the only violations were tolerated, but the test owns one of their rules, the result is a
 /// second run that ends at that violation. It also explains more than an exhausted budget does.
-pub(super) fn run_with(run: RunSpec<'_>, config: Config) -> SeedRun {
+pub(crate) fn run_with(run: RunSpec<'_>, config: Config) -> SeedRun {
     let whole = simulate(run, config.clone(), None, Inspection::default());
     let owned = whole.warnings.iter().map(|warning| warning.rule).find(|rule| rule.is_owned_by(run.test));
     match owned {
@@ -190,7 +147,7 @@ pub(super) fn run_with(run: RunSpec<'_>, config: Config) -> SeedRun {
     }
 }
 
-pub(super) fn simulate(
+pub(crate) fn simulate(
     run: RunSpec<'_>,
     config: Config,
     enforced: Option<Rule>,

@@ -127,16 +127,16 @@ const MEDIAN_LIMITS: [MedianLimit; 12] = [
 ];
 
 /// A metric whose median exceeds its limit.
-pub(super) struct Exceeded {
+pub(crate) struct Exceeded {
     measure: &'static str,
     /// The seed that produced the median.
-    pub(super) seed: u64,
-    pub(super) violation: Violation,
+    pub(crate) seed: u64,
+    pub(crate) violation: Violation,
 }
 
 impl Exceeded {
     /// The violation, dated to the metric's last measurement in a recorded run of the seed.
-    pub(super) fn located_in(self, recorded: &SeedRun) -> Violation {
+    pub(crate) fn located_in(self, recorded: &SeedRun) -> Violation {
         let is_meant =
             |event: &&Event| matches!(&event.deed, EventKind::Measured(name) if name == self.measure);
         let last = recorded.trace.as_ref().and_then(|trace| trace.events.iter().rfind(is_meant));
@@ -145,7 +145,7 @@ impl Exceeded {
 }
 
 /// The metrics whose median over the seeds exceeds its limit. `metrics` contains the value for each seed.
-pub(super) fn exceeded(test: &Test, metrics: &mut BTreeMap<String, Vec<(f64, u64)>>) -> Vec<Exceeded> {
+pub(crate) fn exceeded(test: &Test, metrics: &mut BTreeMap<String, Vec<(f64, u64)>>) -> Vec<Exceeded> {
     let check = |limit: &MedianLimit| {
         let values = metrics.get_mut(limit.measure)?;
         values.sort_by(|(a, _), (b, _)| a.total_cmp(b));

@@ -107,10 +107,10 @@ mod tests {
     use labrpc::{Handlers, thread};
 
     use super::*;
+    use crate::judge::run::{RunSpec, run_seed};
+    use crate::judge::scenario::{Scenario, Servers, Style};
     use crate::nodes::node_of;
     use crate::recorder::Decoder;
-    use crate::runner::run::{RunSpec, run_seed};
-    use crate::runner::scenario::{Scenario, Servers, Style};
 
     const LONG: Duration = Duration::from_secs(5);
 

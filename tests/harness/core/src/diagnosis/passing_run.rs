@@ -6,13 +6,14 @@
 use std::time::Duration;
 
 use labgrading::Class;
-use labrpc::Turn;
+use labrpc::{Config, Recording, Turn};
 use labtrace::analysis::{Analysis, divergence};
 use labtrace::report::{Row, Section, SectionKind};
 use labtrace::{Line, in_columns, seconds};
 
-use super::run::{RunSpec, SeedRun, record_diverging, try_variation};
-use super::scenario::Style;
+use super::reruns::try_variation;
+use crate::judge::run::{RunSpec, SeedRun, run_with};
+use crate::judge::scenario::Style;
 use crate::violation::Violation;
 
 /// How long before the failure the other run may diverge, shortest first.
@@ -36,7 +37,7 @@ const STEPS_MAX: u64 = 2_000_000;
 
 /// A passing run, and its first difference from the failing one.
 #[derive(Clone, Debug)]
-pub(super) struct PassingRun {
+pub(crate) struct PassingRun {
     /// The runs are identical up to this time.
     from: Duration,
     /// The index of the diverging event in the failing run.
@@ -98,4 +99,9 @@ pub(super) fn passing_run(
         }
     }
     None
+}
+
+/// Records a run that makes different random choices after a given point.
+fn record_diverging(run: RunSpec<'_>, seed: u64, turn: Turn) -> SeedRun {
+    run_with(run, Config { record: Recording::Details, turn: Some(turn), ..Config::new(seed) })
 }

@@ -41,7 +41,7 @@ pub enum Style {
 }
 
 impl Style {
-    pub(super) fn is_script(self) -> bool {
+    pub(crate) fn is_script(self) -> bool {
         matches!(self, Style::Script | Style::ServiceScript)
     }
 }
@@ -57,7 +57,7 @@ pub enum Servers {
 
 impl Servers {
     /// The number of servers for a seed. Each size occurs within any 19 consecutive seeds.
-    pub(super) fn on(self, test: &Test, seed: u64) -> usize {
+    pub(crate) fn on(self, test: &Test, seed: u64) -> usize {
         const SIZES: [usize; 19] = [3, 5, 1, 3, 5, 4, 3, 5, 7, 3, 5, 2, 3, 5, 1, 3, 6, 5, 4];
         match self {
             Servers::Always(servers) => servers,

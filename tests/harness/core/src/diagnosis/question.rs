@@ -6,9 +6,9 @@ use labtrace::analysis::{Analysis, Question, Symptom, Timeline, analyze};
 use labtrace::{FailurePoint, Subject, Trace};
 
 use crate::nodes::node_of;
+use crate::recorder::variables::watched_text;
 use crate::rule;
 use crate::source_files::{Part, is_students, part_of};
-use crate::variables::watched_text;
 use crate::violation::Violation;
 
 /// The number of source lines that a report aims to name.
@@ -18,7 +18,7 @@ const SOURCE_LINES: usize = 5;
 const CHECKED_WITHIN: Duration = Duration::from_millis(1);
 
 /// Analyses the trace of a run that has ended with `violation`.
-pub(super) fn analysis(violation: &Violation, trace: &Trace, is_scripted: bool) -> Analysis {
+pub(crate) fn analysis(violation: &Violation, trace: &Trace, is_scripted: bool) -> Analysis {
     analyze(trace, question(violation, trace, is_scripted))
 }
 

@@ -1,29 +1,37 @@
-//! Grades a test across its seeds: finds a failing run and explains it in a short report.
+//! Explains the verdict of `judge` in a short report. It never turns a pass into a failure, or a failure into a pass.
+//!
+//! A failed seed runs again, recorded, and then with fewer faults (`shrink.rs`). Further reruns (`reruns.rs`) tell the recorder which
+//! variables and executed lines to add to the trace. `question.rs` asks `labtrace::analysis` about that trace, and `report.rs` adds
+//! the rule and the commands to the answer.
+//!
+//! Recording a long run takes seconds. So `cargo lab` first asks only for verdicts, and repeats just the tests whose reports it
+//! shows.
 
-use std::collections::BTreeMap;
+mod passing_run;
+pub(crate) mod question;
+pub(crate) mod report;
+pub(crate) mod reruns;
+mod shrink;
+
 use std::iter;
 
 use labgrading::internal::format_ranges;
-use labgrading::{FailureReport, Outcome, SeedRange, Warning};
+use labgrading::{FailureReport, Outcome};
 use labrpc::{Config, is_std_seeded};
 use labtrace::TraceFile;
 use labtrace::analysis::Analysis;
 use labtrace::report::{Report, SectionKind};
 
-use super::kit_panics;
-use super::medians::exceeded;
-use super::passing_run::{PassingRun, passing_run};
-use super::question::analysis;
-use super::report::{RunDetails, StoredFailure, report};
-use super::reruns::{diagnosed, wake_ups};
-use super::run::{RunSpec, SeedRun, record_seed, run_seed, try_variation};
-use super::shrink::{Attempt, Budget, shrink};
-use crate::rule::{self, Rule};
+use self::passing_run::{PassingRun, passing_run};
+use self::question::analysis;
+use self::report::{RunDetails, StoredFailure, report, trace_file};
+use self::reruns::{diagnosed, is_inspectable, try_variation, wake_ups};
+use self::shrink::{Attempt, Budget, shrink};
+use crate::judge::Verdict;
+use crate::judge::kit_panics;
+use crate::judge::run::{RunSpec, SeedRun, record_seed};
+use crate::rule;
 use crate::violation::Violation;
-
-/// To detect nondeterministic code, the first seed and every `REPEAT_EVERY`th seed after it are run twice if they
-/// pass.
-const REPEAT_EVERY: u64 = 100;
 
 /// How many times a run is repeated in search of a divergence or a failure.
 const TRIES: usize = 5;
@@ -33,7 +41,7 @@ const QUICK_STEPS_MAX: u64 = 40_000;
 
 /// The runs whose traces are reported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Traces {
+pub(crate) enum Traces {
     /// No traces; in addition, failures are neither shrunk nor explained.
     VerdictOnly,
     None,
@@ -44,43 +52,43 @@ pub(super) enum Traces {
     All,
 }
 
-/// Grades a test.
+/// Explains the verdicts of a test.
 #[derive(Clone, Copy)]
-pub(super) struct Grader<'a> {
-    pub(super) run: RunSpec<'a>,
+pub(crate) struct Diagnoser<'a> {
+    pub(crate) run: RunSpec<'a>,
     /// Appended to replay commands, so that they run the same code.
-    pub(super) replay_suffix: &'a str,
-    pub(super) traces: Traces,
+    pub(crate) replay_suffix: &'a str,
+    pub(crate) traces: Traces,
     /// Called before a rerun that records variables. Without it, there is no such rerun.
-    pub(super) before_watching: Option<BeforeWatching<'a>>,
+    pub(crate) before_watching: Option<BeforeWatching<'a>>,
 }
 
 type BeforeWatching<'a> = &'a dyn Fn(&SeedRun, Decided);
 
 /// The result of a seed, which must stand even if the rerun for its variables terminates the process.
 #[derive(Clone)]
-pub(super) struct Decided {
+pub(crate) struct Decided {
     /// A failure's report has no events yet.
-    pub(super) judged: Judged,
+    pub(crate) explained: Explained,
     violation: Option<Violation>,
     replay_suffix: String,
 }
 
 /// An outcome, with the corresponding run's trace if traces were requested.
 #[derive(Clone)]
-pub(super) struct Judged {
-    pub(super) outcome: Outcome,
+pub(crate) struct Explained {
+    pub(crate) outcome: Outcome,
     /// The report from which a failure's text was rendered.
-    pub(super) report: Option<Report>,
-    pub(super) trace: Option<TraceFile>,
+    pub(crate) report: Option<Report>,
+    pub(crate) trace: Option<TraceFile>,
 }
 
-impl Judged {
-    fn passed() -> Judged {
-        Judged { outcome: Outcome::Passed, report: None, trace: None }
+impl Explained {
+    pub(crate) fn passed() -> Explained {
+        Explained { outcome: Outcome::Passed, report: None, trace: None }
     }
 
-    fn failed(violation: &Violation, report: Report) -> Judged {
+    fn failed(violation: &Violation, report: Report) -> Explained {
         let failure = FailureReport {
             class: violation.rule.class,
             cause: violation.cause(),
@@ -88,105 +96,63 @@ impl Judged {
             summary: violation.summary(),
             report: report.to_string(),
         };
-        Judged { outcome: Outcome::Failed(failure), report: Some(report), trace: None }
+        Explained { outcome: Outcome::Failed(failure), report: Some(report), trace: None }
     }
 }
 
-impl Grader<'_> {
-    /// Runs seeds until one fails, and checks the metrics over all of them. Passes each run to `after_seed`. The
-    /// overall outcome includes a trace only if `after_seed` has not already received it. Passes the first violation
-    /// of each rule that another test owns to `warn`.
-    pub(super) fn grade(
+impl Diagnoser<'_> {
+    /// A run that has passed, although its test has not yet.
+    pub(crate) fn passed(self, run: &SeedRun) -> Explained {
+        Explained { trace: self.trace_of(run, self.replay_suffix, None), ..Explained::passed() }
+    }
+
+    /// Explains a `verdict`. The result of the `last` run goes to `after_seed`, with its trace. So the returned result has a
+    /// trace only if it is of another run.
+    pub(crate) fn explain(
         self,
-        seeds: SeedRange,
-        after_seed: &mut dyn FnMut(&SeedRun, Judged),
-        warn: &mut dyn FnMut(Warning, Rule),
-    ) -> Judged {
-        let test = self.run.test;
-        let mut warned = Vec::new();
-        let mut warn = |violation: &Violation, seed| {
-            if !violation.rule.is_owned_by(test) && !warned.contains(&violation.rule) {
-                warned.push(violation.rule);
-                warn(violation.to_warning(test, seed), violation.rule);
-            }
-        };
-        let mut metrics: BTreeMap<String, Vec<(f64, u64)>> = BTreeMap::new();
-        for seed in seeds.first..=seeds.last {
-            let seed_run = self.first_run(seed);
-            let is_recorded = seed_run.trace.is_some();
-            seed_run.warnings.iter().for_each(|violation| warn(violation, seed));
-            let Judged { outcome, report, trace } = match &seed_run.outcome {
-                Ok(measured) => {
-                    for (name, value) in measured {
-                        metrics.entry(name.clone()).or_default().push((*value, seed));
-                    }
-                    if is_std_seeded() && seed % REPEAT_EVERY == seeds.first % REPEAT_EVERY {
-                        self.check_repeatable(&seed_run)
-                    } else {
-                        Judged::passed()
-                    }
-                }
-                Err(violation) if is_recorded => self.failed(&seed_run, violation, self.replay_suffix),
-                Err(violation) if self.traces == Traces::VerdictOnly => self.verdict(&seed_run, violation),
-                Err(violation)
-                    if self.traces == Traces::QuickFailures && seed_run.steps > QUICK_STEPS_MAX =>
-                {
-                    let mut judged = self.verdict(&seed_run, violation);
-                    judged.report.iter_mut().for_each(|report| report.leads.is_brief = true);
-                    judged
-                }
-                Err(violation) => self.explain(&seed_run, violation),
-            };
-            let trace = trace.or_else(|| {
-                let suffix = self.replay_suffix;
+        verdict: Verdict,
+        last: &SeedRun,
+        after_seed: impl FnOnce(Explained),
+    ) -> Explained {
+        let suffix = self.replay_suffix;
+        let mut result = match verdict {
+            Verdict::Passed => {
                 // `Debug` code may run only once the whole test has passed.
-                let has_passed = is_recorded
-                    && outcome == Outcome::Passed
-                    && seed == seeds.last
-                    && exceeded(test, &mut metrics)
-                        .iter()
-                        .all(|median| !median.violation.rule.is_owned_by(test));
-                let watched = has_passed.then(|| self.watched(&seed_run, None, suffix)).flatten();
-                self.trace_of(watched.as_ref().unwrap_or(&seed_run), suffix, None)
-            });
-            after_seed(&seed_run, Judged { outcome: outcome.clone(), report: None, trace });
-            if outcome != Outcome::Passed {
-                return Judged { outcome, report, trace: None };
+                let watched = self.watched(last, None, suffix);
+                self.passed(watched.as_ref().unwrap_or(last))
             }
-        }
-        let exceeded = exceeded(test, &mut metrics);
-        exceeded.iter().for_each(|median| warn(&median.violation, median.seed));
-        let Some(median) = exceeded.into_iter().find(|median| median.violation.rule.is_owned_by(test)) else {
-            return Judged::passed();
+            Verdict::Violated(violation) => self.violated(last, &violation),
+            Verdict::NotRepeatable => self.not_repeatable(last.seed),
+            Verdict::MedianExceeded(median) => {
+                after_seed(self.passed(last));
+                let recorded = record_seed(self.run, median.seed);
+                return self.failed(&recorded, &median.located_in(&recorded), suffix);
+            }
         };
-        let recorded = record_seed(self.run, median.seed);
-        self.failed(&recorded, &median.located_in(&recorded), self.replay_suffix)
+        let trace = result.trace.take().or_else(|| self.trace_of(last, suffix, None));
+        after_seed(Explained { outcome: result.outcome.clone(), report: None, trace });
+        result
     }
 
-    /// The run that decides a seed. It is recorded if all traces are wanted, unless recording makes it pass in another way.
-    fn first_run(self, seed: u64) -> SeedRun {
-        if self.traces != Traces::All {
-            return run_seed(self.run, seed);
+    /// Reports a violation, with as much explanation as was asked for.
+    fn violated(self, first: &SeedRun, violation: &Violation) -> Explained {
+        if first.trace.is_some() {
+            return self.failed(first, violation, self.replay_suffix);
         }
-        let recorded = record_seed(self.run, seed);
-        if recorded.outcome.is_err() {
-            return recorded;
+        let is_brief = self.traces == Traces::QuickFailures && first.steps > QUICK_STEPS_MAX;
+        if !is_brief && self.traces != Traces::VerdictOnly {
+            return self.rerun(first, violation);
         }
-        let plain = run_seed(self.run, seed);
-        if plain.trace_hash == recorded.trace_hash { recorded } else { plain }
-    }
-
-    /// Reruns a failed seed, and reports the violation without the events that led to it.
-    fn verdict(self, first: &SeedRun, violation: &Violation) -> Judged {
-        if is_std_seeded() && run_seed(self.run, first.seed).trace_hash != first.trace_hash {
-            return self.not_repeatable(first.seed);
+        let mut result = self.describe(first, violation, None, None, self.replay_suffix);
+        if let Some(report) = &mut result.report {
+            report.leads.is_brief = is_brief;
         }
-        self.describe(first, violation, None, None, self.replay_suffix)
+        result
     }
 
     /// Reruns a failed seed with recording on, and builds the report. For a storm, the report shows only the faults
     /// needed to reproduce the failure.
-    fn explain(self, first: &SeedRun, violation: &Violation) -> Judged {
+    fn rerun(self, first: &SeedRun, violation: &Violation) -> Explained {
         let again = record_seed(self.run, first.seed);
         if again.trace_hash != first.trace_hash {
             return match is_std_seeded() {
@@ -201,7 +167,7 @@ impl Grader<'_> {
         if self.run.keep.is_some() || keep.len() == total {
             return self.failed(&again, violation, self.replay_suffix);
         }
-        let with_fewer = Grader { run: RunSpec { keep: Some(&keep), ..self.run }, ..self };
+        let with_fewer = Diagnoser { run: RunSpec { keep: Some(&keep), ..self.run }, ..self };
         let shrunk = record_seed(with_fewer.run, first.seed);
         let suffix = format!("{}{}", keep_option(Some(&keep)), self.replay_suffix);
         match &shrunk.outcome {
@@ -210,26 +176,22 @@ impl Grader<'_> {
         }
     }
 
-    /// Reports a failure whose recorded rerun has diverged. If an unrecorded one diverges too, the report says only that,
-    /// because nothing else about the run is reliable.
-    fn unrecordable(self, first: &SeedRun, violation: &Violation) -> Judged {
+    /// Reports a failure that repeats, but whose recorded rerun has diverged.
+    fn unrecordable(self, first: &SeedRun, violation: &Violation) -> Explained {
         const NOTE: &str = "this failure repeats, but the kit could not record it, because recording changed the run. \
             So this report has no code or events. Recording evaluates the arguments of log lines: if one draws a \
             random number or builds a `HashMap`, compute it before that line.";
-        if run_seed(self.run, first.seed).trace_hash != first.trace_hash {
-            return self.not_repeatable(first.seed);
-        }
         let mut report =
             self.describe(first, violation, None, None, self.replay_suffix).report.unwrap_or_default();
         // The debugger would show another run.
         report.sections.retain(|section| section.kind != SectionKind::Debug);
         report.add(SectionKind::Note, NOTE);
-        Judged::failed(violation, report)
+        Explained::failed(violation, report)
     }
 
     /// Reports a failure that did not replay identically; `again` is the rerun. The events come from a recorded run
     /// that also fails. If there is no such run, the report contains only the original violation.
-    fn unreplayable(self, first: &SeedRun, violation: &Violation, again: SeedRun) -> Judged {
+    fn unreplayable(self, first: &SeedRun, violation: &Violation, again: SeedRun) -> Explained {
         const NOTE: &str = "this seed produces a different run each time, so a replay may pass. Replace `HashMap` and \
             `HashSet` with `BTreeMap` and `BTreeSet`, and take time and random numbers only from `labrpc`.";
         let mut runs =
@@ -237,10 +199,11 @@ impl Grader<'_> {
         let failing = runs.find_map(|run| Some((run.outcome.clone().err()?, run)));
         let (violation, run) =
             failing.as_ref().map_or((violation, first), |(violation, run)| (violation, run));
-        let judged = self.describe(run, violation, self.analysis(run, violation), None, self.replay_suffix);
-        let mut report = judged.report.unwrap_or_default();
+        let explained =
+            self.describe(run, violation, self.analysis(run, violation), None, self.replay_suffix);
+        let mut report = explained.report.unwrap_or_default();
         report.add(SectionKind::Note, NOTE);
-        Judged { trace: judged.trace, ..Judged::failed(violation, report) }
+        Explained { trace: explained.trace, ..Explained::failed(violation, report) }
     }
 
     /// The storm faults needed to violate the same rule again, minimized as far as the budget allows.
@@ -258,15 +221,8 @@ impl Grader<'_> {
         })
     }
 
-    /// Repeats a passing run with a different memory layout. Fails the seed if the second run diverges.
-    pub(super) fn check_repeatable(self, first: &SeedRun) -> Judged {
-        let _in_the_way: Vec<Vec<u8>> = (1..64).map(|size| vec![0; size * 24]).collect();
-        let again = run_seed(self.run, first.seed);
-        if again.trace_hash == first.trace_hash { Judged::passed() } else { self.not_repeatable(first.seed) }
-    }
-
     /// Reports a run that depends on something other than its seed. The report shows the first event that differs.
-    fn not_repeatable(self, seed: u64) -> Judged {
+    pub(crate) fn not_repeatable(self, seed: u64) -> Explained {
         let first = record_seed(self.run, seed);
         let rows =
             |seed_run: &SeedRun| seed_run.trace.as_ref().map(labtrace::Trace::lines).unwrap_or_default();
@@ -298,7 +254,7 @@ impl Grader<'_> {
 
     /// Builds the report for a recorded run that failed. If the kit panics while building it, returns a shorter
     /// report with a note.
-    fn failed(self, recorded: &SeedRun, violation: &Violation, suffix: &str) -> Judged {
+    fn failed(self, recorded: &SeedRun, violation: &Violation, suffix: &str) -> Explained {
         let in_full = || {
             let watched = self.watched(recorded, Some(violation), suffix);
             let recorded = watched.as_ref().unwrap_or(recorded);
@@ -311,7 +267,7 @@ impl Grader<'_> {
         kit_panics::caught(in_full).unwrap_or_else(|fault| {
             let mut report = report(self.run.test, recorded.seed, violation, RunDetails::default(), suffix);
             report.add(SectionKind::Note, format!("the kit failed while collecting the events, at {fault}"));
-            Judged::failed(violation, report)
+            Explained::failed(violation, report)
         })
     }
 
@@ -320,32 +276,32 @@ impl Grader<'_> {
         let is_repeatable = violation.is_none_or(|violation| violation.rule != rule::REPEATABLE);
         let before_watching = self
             .before_watching
-            .filter(|_| is_repeatable && (recorded.is_inspectable() || !wake_ups(recorded).is_empty()))?;
-        let judged = violation.map_or(Judged::passed(), |violation| {
-            Judged::failed(
+            .filter(|_| is_repeatable && (is_inspectable(recorded) || !wake_ups(recorded).is_empty()))?;
+        let explained = violation.map_or(Explained::passed(), |violation| {
+            Explained::failed(
                 violation,
                 report(self.run.test, recorded.seed, violation, RunDetails::default(), suffix),
             )
         });
         before_watching(
             recorded,
-            Decided { judged, violation: violation.cloned(), replay_suffix: suffix.into() },
+            Decided { explained, violation: violation.cloned(), replay_suffix: suffix.into() },
         );
         let focus = violation.map_or(recorded.virtual_time, |violation| violation.at);
         Some(diagnosed(self.run, Config::new(recorded.seed), recorded.clone(), focus))
     }
 
     /// The result of a recorded run whose rerun terminates this process.
-    pub(super) fn without_variables(self, recorded: &SeedRun, decided: &Decided) -> Judged {
+    pub(crate) fn without_variables(self, recorded: &SeedRun, decided: &Decided) -> Explained {
         let replay_suffix = &decided.replay_suffix;
         match &decided.violation {
-            Some(violation) => Grader { replay_suffix, ..self }.fatal(recorded, violation),
-            None => Judged { trace: self.trace_of(recorded, replay_suffix, None), ..Judged::passed() },
+            Some(violation) => Diagnoser { replay_suffix, ..self }.fatal(recorded, violation),
+            None => Explained { trace: self.trace_of(recorded, replay_suffix, None), ..Explained::passed() },
         }
     }
 
     /// The report of a recorded run that terminates this process, and so cannot be compared with another run.
-    pub(super) fn fatal(self, recorded: &SeedRun, violation: &Violation) -> Judged {
+    pub(crate) fn fatal(self, recorded: &SeedRun, violation: &Violation) -> Explained {
         self.describe(recorded, violation, self.analysis(recorded, violation), None, self.replay_suffix)
     }
 
@@ -361,7 +317,7 @@ impl Grader<'_> {
         analysis: Option<Analysis>,
         passing_run: Option<PassingRun>,
         suffix: &str,
-    ) -> Judged {
+    ) -> Explained {
         let details = RunDetails {
             is_scripted: self.run.scenario.style.is_script(),
             is_in_setup: recorded.is_in_setup,
@@ -375,14 +331,17 @@ impl Grader<'_> {
         };
         let report = report(self.run.test, recorded.seed, violation, details, suffix);
         let stored = StoredFailure::new(violation, report.clone(), details);
-        Judged { trace: self.trace_of(recorded, suffix, Some(stored)), ..Judged::failed(violation, report) }
+        Explained {
+            trace: self.trace_of(recorded, suffix, Some(stored)),
+            ..Explained::failed(violation, report)
+        }
     }
 
     /// The trace of a recorded run, if traces were requested.
     fn trace_of(self, recorded: &SeedRun, suffix: &str, failure: Option<StoredFailure>) -> Option<TraceFile> {
         match self.traces {
             Traces::QuickFailures | Traces::Failures | Traces::All => {
-                recorded.trace_file(self.run.test, suffix, failure)
+                trace_file(recorded, self.run.test, suffix, failure)
             }
             Traces::VerdictOnly | Traces::None => None,
         }
@@ -390,7 +349,7 @@ impl Grader<'_> {
 }
 
 /// The replay option that keeps only these faults of a storm.
-pub(super) fn keep_option(keep: Option<&[usize]>) -> String {
+pub(crate) fn keep_option(keep: Option<&[usize]>) -> String {
     match keep {
         None => String::new(),
         // Faults are counted from 1, so 0 keeps none.
@@ -403,13 +362,13 @@ pub(super) fn keep_option(keep: Option<&[usize]>) -> String {
 mod tests {
     use std::sync::Arc;
     use std::sync::atomic::{AtomicUsize, Ordering};
-    use std::time::Duration;
 
     use labgrading::{Catalog, Scope};
 
     use super::*;
+    use crate::judge::run::run_seed;
+    use crate::judge::scenario::{Scenario, Servers, Style};
     use crate::recorder::Decoder;
-    use crate::runner::scenario::{Scenario, Servers, Style};
 
     /// The report for a seed of which only these runs fail, counted from 0.
     fn report_if_failing(failing: &'static [usize]) -> String {
@@ -430,46 +389,12 @@ mod tests {
         };
         let catalog = Catalog::load().unwrap();
         let run = RunSpec::new(&catalog.tests[0], &scenario);
-        let grader = Grader { run, replay_suffix: "", traces: Traces::None, before_watching: None };
+        let diagnoser = Diagnoser { run, replay_suffix: "", traces: Traces::None, before_watching: None };
         let first = run_seed(run, 1);
-        match grader.unreplayable(&first, first.outcome.as_ref().unwrap_err(), record_seed(run, 1)).outcome {
+        match diagnoser.unreplayable(&first, first.outcome.as_ref().unwrap_err(), record_seed(run, 1)).outcome
+        {
             Outcome::Failed(failure) => failure.report,
             Outcome::Passed => panic!("a passing rerun must not hide the failure"),
-        }
-    }
-
-    /// The report for a seed that sleeps for longer if it is recorded, and fails if `fails(is_recorded)`.
-    fn report_if_recording_changes_the_run(traces: Traces, fails: fn(bool) -> bool) -> String {
-        let scenario = Scenario {
-            servers: Servers::Always(0),
-            style: Style::Script,
-            scope: Scope::Disk,
-            decoder: &Decoder::NONE,
-            missing: None,
-            body: Arc::new(move |context| {
-                let is_recorded = context.world().is_recording();
-                labrpc::thread::sleep(Duration::from_millis(if is_recorded { 2 } else { 1 }));
-                if fails(is_recorded) {
-                    context.fail(rule::ONE_VOTE, "one vote", "two votes");
-                }
-            }),
-        };
-        let catalog = Catalog::load().unwrap();
-        let run = RunSpec::new(&catalog.tests[0], &scenario);
-        let grader = Grader { run, replay_suffix: "", traces, before_watching: None };
-        match grader.grade(SeedRange { first: 1, last: 1 }, &mut |_, _| {}, &mut |_, _| {}).outcome {
-            Outcome::Failed(failure) => failure.report,
-            Outcome::Passed => String::new(),
-        }
-    }
-
-    #[test]
-    fn a_failure_that_recording_changes_keeps_its_violation() {
-        for traces in [Traces::Failures, Traces::All] {
-            let report = report_if_recording_changes_the_run(traces, |is_recorded| !is_recorded);
-            assert!(report.contains("two votes") && !report.contains("diverged"), "{report}");
-            assert_eq!(report.contains("could not record"), is_std_seeded(), "{report}");
-            assert_eq!(report_if_recording_changes_the_run(traces, |_| false), "");
         }
     }
 

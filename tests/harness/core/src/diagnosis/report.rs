@@ -3,11 +3,12 @@
 use labgrading::{Class, Test};
 use labtrace::analysis::{Analysis, Position, Symptom};
 use labtrace::report::{Heading, Leads, Report, Row, Section, SectionKind};
-use labtrace::{Diagnosis, Verdict, seconds};
+use labtrace::{Diagnosis, Run, TraceFile, Verdict, seconds};
 
-use super::kit_panics;
 use super::passing_run::PassingRun;
 use super::question::symptom;
+use crate::judge::kit_panics;
+use crate::judge::run::SeedRun;
 use crate::rule::causes::Facts;
 use crate::source_files::part_of;
 use crate::violation::Violation;
@@ -26,38 +27,38 @@ const LISTED_MAX: usize = 8;
 
 /// The parts of a run that a report shows besides the violation.
 #[derive(Clone, Copy, Default)]
-pub(super) struct RunDetails<'a> {
+pub(crate) struct RunDetails<'a> {
     /// True if all servers but the first are scripted.
-    pub(super) is_scripted: bool,
+    pub(crate) is_scripted: bool,
     /// See [`Leads::is_in_setup`].
-    pub(super) is_in_setup: bool,
+    pub(crate) is_in_setup: bool,
     /// See [`Leads::is_in_races`].
-    pub(super) is_in_races: bool,
-    pub(super) is_self_deadlock: bool,
+    pub(crate) is_in_races: bool,
+    pub(crate) is_self_deadlock: bool,
     /// True if the trace has the changes to watched variables.
-    pub(super) has_variables: bool,
+    pub(crate) has_variables: bool,
     /// The storm's faults, each with its number.
-    pub(super) faults: &'a [(usize, String)],
+    pub(crate) faults: &'a [(usize, String)],
     /// The tolerated violations that preceded the failure.
-    pub(super) warnings: &'a [Violation],
+    pub(crate) warnings: &'a [Violation],
     /// `None` unless the run was recorded.
-    pub(super) analysis: Option<&'a Analysis>,
+    pub(crate) analysis: Option<&'a Analysis>,
     /// The closest passing run.
-    pub(super) passing_run: Option<&'a PassingRun>,
+    pub(crate) passing_run: Option<&'a PassingRun>,
 }
 
 /// What a trace file stores about a failure.
 #[derive(Clone)]
-pub(super) struct StoredFailure {
-    pub(super) verdict: Verdict,
-    pub(super) diagnosis: Diagnosis,
-    pub(super) report: Report,
+pub(crate) struct StoredFailure {
+    pub(crate) verdict: Verdict,
+    pub(crate) diagnosis: Diagnosis,
+    pub(crate) report: Report,
     /// Where the debugger opens.
-    pub(super) focus: Option<Position>,
+    pub(crate) focus: Option<Position>,
 }
 
 impl StoredFailure {
-    pub(super) fn new(violation: &Violation, mut report: Report, details: RunDetails<'_>) -> StoredFailure {
+    pub(crate) fn new(violation: &Violation, mut report: Report, details: RunDetails<'_>) -> StoredFailure {
         let Analysis { events, chain, nodes, focus, .. } = details.analysis.cloned().unwrap_or_default();
         let verdict = Verdict {
             at_us: labtrace::micros(violation.at),
@@ -77,8 +78,33 @@ impl StoredFailure {
     }
 }
 
+/// The trace file of a run, if it was recorded. `options` are those that replay it.
+pub(crate) fn trace_file(
+    recorded: &SeedRun,
+    test: &Test,
+    options: &str,
+    failure: Option<StoredFailure>,
+) -> Option<TraceFile> {
+    let trace = recorded.trace.as_ref()?;
+    let run = Run {
+        test: test.id.clone(),
+        seed: recorded.seed,
+        options: options.into(),
+        hash: format!("{:016x}", recorded.trace_hash),
+        length_us: recorded.virtual_time.as_micros() as u64,
+        counts_lines: false,
+    };
+    let Some(StoredFailure { verdict, diagnosis, report, focus }) = failure else {
+        return Some(TraceFile::new(run, trace, None));
+    };
+    let mut file = TraceFile::with_focus(run, trace, Some(verdict), focus);
+    file.diagnosis = Some(diagnosis);
+    file.report = Some(report);
+    Some(file)
+}
+
 /// Builds the report for `violation`, which occurred in the run with `seed`.
-pub(super) fn report(
+pub(crate) fn report(
     test: &Test,
     seed: u64,
     violation: &Violation,
@@ -110,7 +136,7 @@ fn leads(test: &Test, violation: &Violation, details: RunDetails<'_>) -> Leads {
 }
 
 /// A report without the commands that replay the run.
-pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: RunDetails<'_>) -> Report {
+pub(crate) fn findings(test: &Test, seed: u64, violation: &Violation, details: RunDetails<'_>) -> Report {
     let class = violation.rule.class;
     let is_judged = !matches!(class, Class::NotStarted | Class::NotJudged | Class::KitFault);
     let anomalies = details.analysis.filter(|_| is_judged).map_or(&[][..], |analysis| &analysis.anomalies);

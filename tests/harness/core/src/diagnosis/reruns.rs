@@ -14,11 +14,27 @@ use labtrace::variables::Watching;
 use parking_lot::Mutex;
 
 use super::question::question;
-use super::run::{RunSpec, SeedRun, simulate};
-use super::scenario::Scenario;
 use crate::context::Context;
-use crate::variables::{Budget, Inspection};
+use crate::judge::run::{RunSpec, SeedRun, run_with, simulate};
+use crate::judge::scenario::Scenario;
+use crate::recorder::variables::{Budget, Inspection};
 use crate::violation::Violation;
+
+/// Tries a variation of a `failed` run for its report, without recording it. A variation that takes far more steps
+/// than that run would explain nothing, so it fails at a step limit of its own.
+pub(super) fn try_variation(run: RunSpec<'_>, failed: &SeedRun, turn: Option<Turn>) -> SeedRun {
+    /// More than a whole storm takes.
+    const EXTRA_STEPS: u64 = 500_000;
+    let test = &Test { step_limit: run.test.step_limit.min(failed.steps + EXTRA_STEPS), ..run.test.clone() };
+    run_with(RunSpec { test, ..run }, Config { record: Recording::Off, turn, ..Config::new(failed.seed) })
+}
+
+/// True if a rerun could add variables or values to the trace. Code that is not written yet has none worth showing.
+pub(super) fn is_inspectable(run: &SeedRun) -> bool {
+    let has_more =
+        |trace: &Trace| trace.is_traced() || (trace.watching() == Watching::Available && !run.is_runaway());
+    run.trace.as_ref().is_some_and(has_more) && !run.is_unwritten()
+}
 
 /// The spurious wake-ups to try on a run that has timed out.
 pub(super) fn wake_ups(recorded: &SeedRun) -> Vec<(usize, Duration)> {
@@ -115,9 +131,9 @@ fn repeat(run: RunSpec<'_>, config: Config, recorded: SeedRun, inspection: Inspe
 ///
 /// Nothing else runs the student's `Debug` code, and nothing but its results is taken from a rerun. If that code
 /// never returns, the hook for fatal failures finds the recorded run through [`interrupted_rerun`].
-pub(super) fn diagnosed(run: RunSpec<'_>, config: Config, recorded: SeedRun, focus: Duration) -> SeedRun {
+pub(crate) fn diagnosed(run: RunSpec<'_>, config: Config, recorded: SeedRun, focus: Duration) -> SeedRun {
     let mut recorded = with_lost_wake_up(run, config.clone(), recorded);
-    let Some(trace) = recorded.trace.as_ref().filter(|_| recorded.is_inspectable()) else { return recorded };
+    let Some(trace) = recorded.trace.as_ref().filter(|_| is_inspectable(&recorded)) else { return recorded };
     let is_watched = trace.watching() == Watching::Available && !recorded.is_runaway();
     let question = recorded
         .outcome
@@ -196,7 +212,7 @@ static REPEATED: Mutex<Option<SeedRun>> = Mutex::new(None);
 static ONE_RERUN: Mutex<()> = Mutex::new(());
 
 /// The recorded run, if a fatal failure has occurred only in its rerun.
-pub(super) fn interrupted_rerun() -> Option<SeedRun> {
+pub(crate) fn interrupted_rerun() -> Option<SeedRun> {
     let mut recorded = REPEATED.lock().clone()?;
     recorded.trace.as_mut()?.add_variables(None);
     Some(recorded)

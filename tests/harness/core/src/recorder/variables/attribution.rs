@@ -6,7 +6,7 @@ use std::time::Duration;
 use labtrace::variables::Update;
 
 use super::diff::ElementFields;
-use crate::execution::Assignment;
+use crate::recorder::execution::Assignment;
 
 /// Splits `whole` into an update for each statement. A change that no statement names keeps the borrow's line and time.
 /// No change is earlier than `since`, which is a number of events and a time.

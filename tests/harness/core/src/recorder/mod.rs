@@ -1,5 +1,8 @@
 //! Records a run: translates simulator events into trace events, from which reports and diagrams are built.
 
+pub(crate) mod execution;
+pub(crate) mod variables;
+
 use std::any::Any;
 use std::borrow::Cow;
 use std::cell::RefCell;
@@ -12,10 +15,10 @@ use labtrace::requests::{ServiceMessage, message_name, with_message_names};
 use labtrace::{Direction, EventKind, Message as TracedMessage, Outline, Payload, Saved, Stall, Writer};
 use parking_lot::Mutex;
 
+use self::execution::ExecutionRecorder;
+use self::variables::{Inspection, VariableRecorder};
 use crate::abbreviation::abbreviated;
-use crate::execution::ExecutionRecorder;
 use crate::fact::Fact;
-use crate::variables::{Inspection, VariableRecorder};
 
 /// A trace that is being written. It outlives the run.
 pub type OpenTrace = Arc<Mutex<Writer>>;

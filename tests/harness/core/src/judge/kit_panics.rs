@@ -13,7 +13,7 @@ use crate::violation::Violation;
 static LAST: Mutex<Option<String>> = Mutex::new(None);
 
 /// Installs a hook that records the location of each panic in the kit's own code.
-pub(super) fn install_hook() {
+pub(crate) fn install_hook() {
     static WATCHED: Once = Once::new();
     WATCHED.call_once(|| {
         let previous = panic::take_hook();
@@ -29,22 +29,22 @@ pub(super) fn install_hook() {
 }
 
 /// Runs kit code. If it panics, returns the source line and message.
-pub(super) fn caught<R>(work: impl FnOnce() -> R) -> Result<R, String> {
+pub(crate) fn caught<R>(work: impl FnOnce() -> R) -> Result<R, String> {
     panic::catch_unwind(AssertUnwindSafe(work)).map_err(|_| last())
 }
 
 /// The source line and message of the last panic.
-pub(super) fn last() -> String {
+pub(crate) fn last() -> String {
     LAST.lock().clone().unwrap_or_else(|| "an unknown line".into())
 }
 
 /// The violation for a simulation that has panicked.
-pub(super) fn violation() -> Violation {
+pub(crate) fn violation() -> Violation {
     Violation::new(rule::KIT, "a verdict", format!("the kit itself failed, at {}", last()))
 }
 
 /// The outcome of a test that the kit could not finish.
-pub(super) fn outcome(test: &Test, fault: &str) -> Outcome {
+pub(crate) fn outcome(test: &Test, fault: &str) -> Outcome {
     let summary = format!("the kit itself failed, at {fault}");
     let report = format!("FAIL {}  ({})\n  {summary}\n  {NOT_YOUR_BUG}\n", test.id, Class::KitFault);
     Outcome::Failed(FailureReport {
@@ -57,7 +57,7 @@ pub(super) fn outcome(test: &Test, fault: &str) -> Outcome {
 }
 
 /// The closing text of a report on a kit bug.
-pub(super) const NOT_YOUR_BUG: &str =
+pub(crate) const NOT_YOUR_BUG: &str =
     "This is a bug in the kit, not in your code. Please report it, and include this text and your files.";
 
 #[cfg(test)]
@@ -69,7 +69,7 @@ mod tests {
         install_hook();
         let line = line!() + 1;
         let fault = caught(|| panic!("no event {}", 7)).expect_err("it panics");
-        assert_eq!(fault, format!("tests/harness/core/src/runner/kit_panics.rs:{line}: no event 7"));
+        assert_eq!(fault, format!("tests/harness/core/src/judge/kit_panics.rs:{line}: no event 7"));
         assert_eq!(caught(|| 7), Ok(7));
     }
 }

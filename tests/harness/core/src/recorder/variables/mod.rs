@@ -31,7 +31,7 @@ pub(crate) use self::diff::watched_text;
 use self::diff::{Baseline, LOG, Log};
 pub(crate) use self::values::Inspection;
 use self::values::ValueFormatter;
-use crate::execution::{CallSite, ExecutionRecorder, Mark, Now};
+use crate::recorder::execution::{CallSite, ExecutionRecorder, Mark, Now};
 use crate::source_files::{Part, part_of};
 
 /// A value with a longer text is not watched. This also ends a `Debug` that prints forever.
