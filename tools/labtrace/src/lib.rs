@@ -13,12 +13,12 @@
 //! file/                            the trace file
 //! analysis/                        what a report shows about a failure
 //! report/                          a report as data, and its layout
-//! commands  requests               which request a log command contains, and what that request means
+//! log_commands  requests           which request a log command contains, and what that request means
 //! row                              one event, as text
-//! memory  watching  gap            Raft's state among the watched variables, and how they are recorded
+//! raft_fields  watching  unwatched Raft's state among the watched variables, and how they are recorded
 //! causes  server_state  describe   each event's cause, its effect on the servers, and its description
 //! trace                            all events in order, and how they are recorded
-//! evidence                         what the events prove about a server, and what they leave open
+//! inference                        what the events prove about a server, and what they leave open
 //! groups  shards                   which servers form a group, and which shards they own
 //! meaning  write_text              what a field stands for, and how its changes read
 //! variables  execution  steps      the changes to watched variables; the threads' waits, statements and values
@@ -30,19 +30,18 @@
 pub mod analysis;
 mod append_reply;
 mod causes;
-mod commands;
 mod compat;
 mod describe;
 mod event;
-mod evidence;
 #[doc(hidden)]
 pub mod execution;
 mod file;
-mod gap;
 mod groups;
+mod inference;
+mod log_commands;
 mod meaning;
-mod memory;
 mod outline;
+mod raft_fields;
 #[doc(hidden)]
 pub mod report;
 #[doc(hidden)]
@@ -59,6 +58,7 @@ mod syntax;
 #[cfg(test)]
 mod tests;
 mod trace;
+mod unwatched;
 #[doc(hidden)]
 pub mod variables;
 mod watching;
@@ -78,14 +78,14 @@ pub use self::row::{Kind, Row};
 pub use self::shards::{ShardChange, ShardEvent, ShardOwnership};
 pub use self::trace::{Linearization, Trace, Writer};
 
-#[doc(hidden)]
-pub use self::commands::has_marks;
 pub use self::compat::*;
 #[doc(hidden)]
 pub use self::file::{Diagnosis, Path, steps as stored_steps};
+#[doc(hidden)]
+pub use self::log_commands::has_marks;
 
 /// For the kit's own crates. Any release may change these items.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::gap::{FULL_TRACE, choose_gap, note_gap};
+    pub use crate::unwatched::{FULL_TRACE, choose_gap, note_gap};
 }

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::event::{EntryId, Event, EventKind, Index, Message, Payload, Saved, Term};
-use crate::evidence::Evidence;
-pub(crate) use crate::evidence::Role;
+use crate::inference::Evidence;
+pub(crate) use crate::inference::Role;
 use crate::outline::{Entries, Outline};
 
 /// What is known about a server, except for its log.

@@ -1,10 +1,10 @@
 //! Tests of traces, using scripted runs with known output.
 
 mod anomalies;
-mod commands;
 mod focus;
 mod groups;
 mod layout;
+mod log_commands;
 mod threads;
 mod variables;
 

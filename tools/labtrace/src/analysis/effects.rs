@@ -10,7 +10,7 @@ use super::threads::span;
 use crate::event::{Direction, EventKind, Message};
 use crate::execution::{Statement, WaitKind, function_at, split};
 use crate::meaning::Subject;
-use crate::memory::Memories;
+use crate::raft_fields::Memories;
 use crate::shorten::abridged;
 use crate::steps::Step;
 use crate::trace::Trace;

@@ -16,10 +16,10 @@ use std::time::Duration;
 use super::calls::{
     call, end_of_handler, end_of_iteration, end_of_thread, handlers, is_condition, result_sender,
 };
-use super::gaps::gap;
 use super::inputs::last_input;
 use super::positions::{Position, end_of, step, step_at, step_of_event, steps_of};
 use super::question::{Question, Symptom};
+use super::races::race;
 use super::threads::{Obstacle, exited_thread, obstacle, thread_name};
 use super::writes::{decrease, last_write};
 use crate::describe::seconds;
@@ -112,7 +112,8 @@ pub(super) fn choose(
 
 /// Adds the stall behind some `evidence`, merges the pieces of one call, and keeps what a report has room for.
 fn complete(trace: &Trace, question: Question<'_>, evidence: Vec<Evidence>) -> Vec<Evidence> {
-    let stall = evidence.iter().filter(|_| question.is_action).find_map(|one| gap(trace, question, one.end?));
+    let stall =
+        evidence.iter().filter(|_| question.is_action).find_map(|one| race(trace, question, one.end?));
     let mut calls: Vec<Evidence> = Vec::new();
     for next in stall.into_iter().chain(evidence) {
         if let Some(same) = calls.iter_mut().find(|one| next.includes(trace, one.end)) {

@@ -12,7 +12,7 @@ use super::question::Question;
 use crate::event::{EventKind, Payload, Term};
 use crate::execution::{function_at, split};
 use crate::meaning::Subject;
-use crate::memory::Memories;
+use crate::raft_fields::Memories;
 use crate::trace::Trace;
 use crate::variables::{Update, Write, number};
 

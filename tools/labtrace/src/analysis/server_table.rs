@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::event::Index;
 use crate::groups::Group;
-use crate::memory::{Memories, Memory};
+use crate::raft_fields::{Memories, Memory};
 use crate::report::{Detail, Level, Row, Section, SectionKind, ServerRow, ServerTable};
 use crate::server_state::{Log, Role, ServerState, ServerStates};
 use crate::trace::Trace;

@@ -11,7 +11,7 @@ use crate::describe::seconds;
 use crate::event::EventKind;
 use crate::execution::{Wait, WaitKind, function_at};
 use crate::meaning::Subject;
-use crate::memory::{Memories, Memory};
+use crate::raft_fields::{Memories, Memory};
 use crate::report::{Detail, Level, Row, Section, SectionKind};
 use crate::server_state::Role;
 use crate::trace::Trace;

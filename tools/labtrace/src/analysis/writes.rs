@@ -8,7 +8,7 @@ use super::question::Question;
 use crate::describe::seconds;
 use crate::event::EventKind;
 use crate::meaning::Subject;
-use crate::memory::Memories;
+use crate::raft_fields::Memories;
 use crate::trace::Trace;
 use crate::variables::{Update, Write, abridged};
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::event::{Event, EventKind, Index, Payload, Term};
-use crate::memory::{Memories, Memory};
+use crate::raft_fields::{Memories, Memory};
 use crate::server_state::{Role, ServerState, ServerStates};
 use crate::trace::Trace;
 use crate::variables::Update;

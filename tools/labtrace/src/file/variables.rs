@@ -32,7 +32,7 @@ use super::execution::Paths;
 use super::interner::{Interner, are_below, running_sums};
 use crate::event::micros;
 use crate::meaning::Subject;
-use crate::memory::Memories;
+use crate::raft_fields::Memories;
 use crate::trace::Trace;
 use crate::variables::{Field, Update, Watching, Write, link};
 

@@ -5,8 +5,8 @@ use std::iter;
 use std::time::Duration;
 
 use crate::analysis::focus::exchange;
-use crate::commands::Proposals;
 use crate::event::{EventKind, Index, Payload, Term};
+use crate::log_commands::Proposals;
 use crate::outline::Outline;
 use crate::requests::{Request, RequestId};
 use crate::trace::Trace;

@@ -18,7 +18,7 @@ const CHANGES_MAX: usize = 2;
 const VALUE_WIDTH: usize = 16;
 
 /// The call with the last such stall in the activation of `output`, or in one that prompted it.
-pub(super) fn gap(trace: &Trace, question: Question<'_>, output: Position) -> Option<Evidence> {
+pub(super) fn race(trace: &Trace, question: Question<'_>, output: Position) -> Option<Evidence> {
     let execution = &trace.execution;
     let chain = iter::successors(execution.activation(Some(output.activation)), |one| {
         execution.activation(one.trigger).filter(|_| one.entered_in.is_empty())
