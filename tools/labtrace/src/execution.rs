@@ -34,6 +34,8 @@ pub struct Execution {
     pub panic: Option<Panic>,
     /// One for each event.
     pub origins: Vec<Origin>,
+    /// For each reply whose handler had received a message on a channel, by serial number, the line that sent the last one.
+    pub result_senders: BTreeMap<usize, Location>,
     /// The students' files that this run has used.
     pub files: Vec<SourceFile>,
     /// The nodes that have run the student's code.

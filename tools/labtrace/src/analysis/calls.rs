@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::positions::{Position, end_of, step, step_at, step_before, steps_of};
-use crate::execution::{Activation, Execution, WaitKind};
+use crate::execution::{Activation, Execution};
 use crate::steps::{Frame, SiteKind, Step};
 use crate::trace::Trace;
 
@@ -160,13 +160,14 @@ pub(super) fn is_condition(trace: &Trace, step: &Step) -> bool {
 
 /// The step with which another thread, such as an event loop, has sent the handler behind `reply` its result.
 pub(super) fn result_sender(trace: &Trace, reply: usize) -> Option<Position> {
-    let mut waits = trace.execution.waits_of(trace.origin(reply).wait);
-    let wait = waits.find(|wait| !matches!(wait.kind, WaitKind::Lock | WaitKind::Stall | WaitKind::Disk))?;
-    if !matches!(wait.kind, WaitKind::Message | WaitKind::Select) {
-        return None;
-    }
-    let sender = wait.waker.as_ref()?;
-    step_at(trace, sender.line.as_ref()?, |one| Some(one.id) == sender.activation)
+    let origin = trace.origin(reply);
+    let serial = trace.sources[reply].serial;
+    // The handler has taken on the cause that the message carried.
+    let cause = origin.cause?;
+    let is_sender = |one: &Activation| {
+        one.thread == origin.sender && one.cause == Some(cause) && one.at <= trace.events[reply].at
+    };
+    step_at(trace, trace.execution.result_senders.get(&serial)?, is_sender)
 }
 
 /// The last step of the handler behind a reply. It may have returned right after a wait.

@@ -7,15 +7,14 @@
 //! | a wrong result of a method | the one that returned it |
 //! | a wrong reply, request or save | the one that produced it |
 //! | a wrong output that only exposes stored state | the one that wrote that state |
-//! | no reaction to an input | the handler of that input |
+//! | no reaction to an input | see `handling` |
 //! | a thread is blocked, has exited, or keeps a caller waiting | that thread's last |
 //! | a request to a service goes wrong | see `service` |
 
 use std::time::Duration;
 
-use super::calls::{
-    call, end_of_handler, end_of_iteration, end_of_thread, handlers, is_condition, result_sender,
-};
+use super::calls::{call, end_of_thread, is_condition};
+use super::handling::{handling, late_reply};
 use super::inputs::last_input;
 use super::positions::{Position, end_of, step, step_at, step_of_event, steps_of};
 use super::question::{Question, Symptom};
@@ -34,7 +33,7 @@ use crate::trace::Trace;
 const OUTLINES_MAX: usize = 2;
 
 /// The width to which a result or a reply is cut.
-const RESULT_WIDTH: usize = 48;
+pub(super) const RESULT_WIDTH: usize = 48;
 
 /// A call, and why it is shown.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -57,6 +56,8 @@ pub(super) struct Evidence {
     pub(super) result: Option<String>,
     /// The step that returned or sent the value that the check has rejected.
     pub(super) reply: Option<Position>,
+    /// The lines at which other threads have passed its input on.
+    pub(super) relays: Vec<String>,
 }
 
 impl Evidence {
@@ -140,7 +141,7 @@ pub(super) fn rejected_call(trace: &Trace, at: Duration) -> Option<&MethodCall> 
     execution.calls.iter().rfind(is_meant).filter(|call| is_testers || call.activation == latest())
 }
 
-fn method_call(trace: &Trace, call: &MethodCall) -> Option<Evidence> {
+pub(super) fn method_call(trace: &Trace, call: &MethodCall) -> Option<Evidence> {
     let MethodCall { method, node, returned_at, .. } = call;
     let [from, to] = [call.invoked_at, *returned_at].map(seconds);
     let time = if from == to { format!("at {to}") } else { format!("from {from} to {to}") };
@@ -170,15 +171,31 @@ pub(super) fn direct(
     }
     let lost = futile.first().and_then(|_| abandoned_snapshot(trace, question));
     let input = question.input.and_then(|input| last_input(trace, input, nodes[0], at));
-    let mut handled = Vec::from_iter(lost.iter().chain(futile).filter_map(|&input| handling(trace, input)));
-    handled.extend(input.filter(|_| handled.is_empty()).and_then(|input| handling(trace, input)));
+    let mut handled: Vec<Evidence> =
+        lost.iter().chain(futile).flat_map(|&input| handling(trace, input)).collect();
+    if let Some(input) = input
+        && handled.is_empty()
+    {
+        handled = handling(trace, input);
+    }
     Vec::from_iter(match waiting {
         Some(Obstacle::Blocking(wait)) => waiting_thread(trace, wait),
         _ if !handled.is_empty() => return handled,
         Some(Obstacle::Pending(wait)) => waiting_thread(trace, wait),
-        None => {
-            nodes.iter().filter(|_| is_timeout).find_map(|&node| exit(trace, exited_thread(trace, node, at)?))
+        None if is_timeout => {
+            let exited = nodes.iter().find_map(|&node| exit(trace, exited_thread(trace, node, at)?));
+            exited.or_else(|| late_reply(trace, last_reply(trace, nodes[0], at)?))
         }
+        None => None,
+    })
+}
+
+/// The last reply that a node has received, up to time `at`.
+fn last_reply(trace: &Trace, node: usize, at: Duration) -> Option<usize> {
+    trace.events.iter().rposition(|event| {
+        let EventKind::Received { sent } = event.deed else { return false };
+        let is_reply = trace.events[sent].message().is_some_and(|message| message.way != Direction::Request);
+        event.node == node && event.at <= at && is_reply
     })
 }
 
@@ -273,42 +290,6 @@ pub(super) fn for_input(trace: &Trace, event: Option<usize>) -> String {
     }
 }
 
-/// What a node ran for the input with this index.
-fn handling(trace: &Trace, input: usize) -> Option<Evidence> {
-    let event = &trace.events[input];
-    if matches!(event.deed, EventKind::Took(_)) {
-        let is_meant = |call: &&MethodCall| call.node == event.node && call.returned_at <= event.at;
-        return method_call(trace, trace.execution.calls.iter().rfind(is_meant)?);
-    }
-    let title = format!(
-        "that {} ran at {}{}",
-        trace.names[event.node],
-        seconds(event.at),
-        for_input(trace, Some(input))
-    );
-    let is_reply = |&other: &usize| {
-        trace.events[other]
-            .message()
-            .is_some_and(|message| message.way == Direction::Reply { to: Some(input) })
-    };
-    if let Some(reply) = (input..trace.events.len()).find(is_reply) {
-        let result = Some(format!("replies \"{}\"", abridged(&trace.line(reply).what, RESULT_WIDTH)));
-        let end = result_sender(trace, reply).or_else(|| end_of_handler(trace, reply))?;
-        return Some(Evidence { result, ..Evidence::up_to_reply(title, end) });
-    }
-    // A thread that only passes the input on, as to an event loop, does not handle it.
-    let has_taken_over = |&id: &usize| {
-        let waits = trace.execution.activation(Some(id)).and_then(|one| {
-            trace.execution.waits.iter().rfind(|wait| wait.thread == one.thread && wait.since < one.at)
-        });
-        waits.is_some_and(|wait| matches!(wait.kind, WaitKind::Message | WaitKind::Select))
-    };
-    let writes = |id: usize| trace.updates.iter().any(|update| update.activation == Some(id));
-    let first = handlers(trace, input).next()?;
-    let handler = handlers(trace, input).filter(|_| !writes(first)).find(has_taken_over).unwrap_or(first);
-    Some(Evidence::up_to(title, end_of_iteration(trace, handler)?))
-}
-
 /// The calls behind a wrong output, or behind an input that had no effect.
 fn behind_event(trace: &Trace, question: Question<'_>, index: usize) -> Vec<Evidence> {
     let (event, origin) = (&trace.events[index], trace.origin(index));
@@ -318,23 +299,23 @@ fn behind_event(trace: &Trace, question: Question<'_>, index: usize) -> Vec<Evid
         (end.is_some() || line.is_some()).then(|| Evidence { title, end, line, ..Evidence::default() })
     };
     let write = last_write(trace, question, event.node, event.at).filter(|_| !question.is_above_raft());
-    let ignored =
-        question.input.and_then(|input| handling(trace, last_input(trace, input, event.node, event.at)?));
+    let input = question.input.and_then(|input| last_input(trace, input, event.node, event.at));
+    let ignored = input.map(|input| handling(trace, input)).unwrap_or_default();
     let found = match (&event.deed, event.message().map(|message| message.way)) {
         (_, Some(Direction::Reply { to })) => {
-            let handled = to.and_then(|arrival| handling(trace, arrival));
+            let handled = to.map(|arrival| handling(trace, arrival)).unwrap_or_default();
             // A compaction is not part of any handler, and its damage shows only when one reads the log.
             let is_compacted =
                 question.subjects.first() == Some(&Subject::Snapshot) && question.input.is_none();
             let write = last_write(trace, question, event.node, question.moment.at).filter(|write| {
-                handled.as_ref().is_none_or(|handled| {
+                handled.iter().all(|handled| {
                     write.key > handled.end || (is_compacted && !handled.includes(trace, write.key))
                 })
             });
-            [write, handled]
+            return write.into_iter().chain(handled).collect();
         }
         // The output only shows that an input has not had its effect.
-        (EventKind::Sent(_) | EventKind::State { .. }, _) if ignored.is_some() => [ignored, None],
+        (EventKind::Sent(_) | EventKind::State { .. }, _) if !ignored.is_empty() => return ignored,
         (EventKind::Sent(_) | EventKind::Saved(_), _) => {
             let what = event.message().map_or("saved".into(), |message| format!("sent {}", message.kind));
             let step = step_of_event(trace, index);
@@ -367,7 +348,7 @@ fn behind_event(trace: &Trace, question: Question<'_>, index: usize) -> Vec<Evid
             let output = produced("sent its service a message", position);
             if is_about_delivery { [output, write] } else { [write.or(output), None] }
         }
-        (EventKind::Took(_) | EventKind::Received { .. }, _) => [handling(trace, index), None],
+        (EventKind::Took(_) | EventKind::Received { .. }, _) => return handling(trace, index),
         _ => [write, None],
     };
     found.into_iter().flatten().collect()

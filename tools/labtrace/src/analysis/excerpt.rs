@@ -51,7 +51,11 @@ pub(super) fn section(
     outline.files = files
         .map(|file| OutlineFile { path: file.path.clone(), hash: file.hash, source: Vec::new() })
         .collect();
-    let rows = vec![Row::Excerpt(Excerpt::new(name, outline).into())];
+    let mut rows = vec![Row::Excerpt(Excerpt::new(name, outline).into())];
+    if !evidence.relays.is_empty() {
+        let text = format!("the message was passed on at {}", evidence.relays.join(", and at "));
+        rows.push(Row::Sentence { indent: 0, text });
+    }
     Some((Section::new(SectionKind::Code, &evidence.title, rows), focus))
 }
 

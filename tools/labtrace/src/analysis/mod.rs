@@ -12,6 +12,7 @@ mod evidence;
 mod excerpt;
 mod focus;
 mod group_table;
+mod handling;
 mod inputs;
 mod latency;
 mod methods;

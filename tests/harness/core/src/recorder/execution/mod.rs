@@ -205,6 +205,13 @@ impl ExecutionRecorder {
         self.execution.origins.push(origin);
     }
 
+    /// Records the line that sent the handler behind the reply with this serial number its last message.
+    pub(crate) fn result_sender(&mut self, serial: usize, at: CallSite) {
+        if let Some(line) = self.line(at) {
+            self.execution.result_senders.insert(serial, line);
+        }
+    }
+
     pub(crate) fn crashed(&mut self, node: usize, now: Duration) {
         let own = self.execution.threads.iter_mut().filter(|thread| thread.node == node);
         own.for_each(|thread| _ = thread.ended.get_or_insert(now));

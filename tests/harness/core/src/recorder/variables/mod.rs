@@ -119,10 +119,12 @@ impl VariableRecorder {
         self.formatter.note_activity();
         self.probes.set(0);
         self.execution.lock().event(serial, self.running(), provenance, matches!(what, What::Delivered(_)));
-        if let What::Sent(message) = what
-            && message.leg == Leg::Request
-        {
-            self.execution.lock().latest_calls.insert(self.running(), message.call);
+        if let What::Sent(message) = what {
+            if message.leg == Leg::Request {
+                self.execution.lock().latest_calls.insert(self.running(), message.call);
+            } else if let Some(sender) = provenance.sender {
+                self.execution.lock().result_sender(serial, sender);
+            }
         }
         if let What::NodeCrashed { node, .. } = what {
             self.execution.lock().crashed(node.0 as usize, self.world.now());
