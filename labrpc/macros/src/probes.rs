@@ -327,7 +327,10 @@ impl VisitMut for Probes {
             let probe = self.statement(extent, syntax, |probes| match &mut statement {
                 Stmt::Local(local) => taps = probes.local(local, &rest),
                 // A tap would silence the warning about `a == b;`.
-                Stmt::Expr(expr, Some(_)) => probes.descend(expr),
+                Stmt::Expr(expr, Some(_)) => {
+                    probes.descend(expr);
+                    taps.extend(probes.updated_variable(expr, &rest));
+                }
                 other => probes.visit_stmt_mut(other),
             });
             let semicolon = extent.map(|extent| syn::token::Semi { spans: [extent.first.start().into()] });
@@ -345,6 +348,7 @@ impl VisitMut for Probes {
             Expr::Binary(both) if !self.is_muted && (is_logical(&both.op) || is_comparison(&both.op)) => {
                 self.condition(expr)
             }
+            Expr::MethodCall(call) if !self.is_muted && call.method == "try_send" => self.result(expr),
             _ => self.descend(expr),
         }
     }

@@ -83,6 +83,31 @@ impl Probes {
         }))
     }
 
+    /// The tap that follows a statement such as `votes += 1;`, for the statements in `scope`.
+    pub(crate) fn updated_variable(&mut self, expr: &Expr, scope: &[Stmt]) -> Option<Stmt> {
+        let Expr::Binary(update) = expr else { return None };
+        let (BinOp::AddAssign(_) | BinOp::SubAssign(_), Expr::Path(path)) = (&update.op, &*update.left)
+        else {
+            return None;
+        };
+        if !is_variable(&update.left) {
+            return None;
+        }
+        self.variable(SiteKind::Local, path.path.get_ident()?, scope, false)
+    }
+
+    /// Records the result of a call, which the code may discard.
+    pub(crate) fn result(&mut self, call: &mut Expr) {
+        let site = self.site(SiteKind::Local, "result".into(), call);
+        self.descend(call);
+        if let Some(site) = site {
+            let tap = quote!(::labrpc::watching::Tap(&__result).__record(&__TRACED, #site));
+            *call = Expr::Verbatim(
+                quote!(::core::convert::identity(match #call { __result => { #tap; __result } })),
+            );
+        }
+    }
+
     /// Records the outcome of each operand of `&&` and `||` in an expression of type `bool`.
     pub(crate) fn condition(&mut self, expr: &mut Expr) {
         match expr {

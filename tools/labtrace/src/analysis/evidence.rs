@@ -245,10 +245,10 @@ fn named_line(trace: &Trace, question: Question<'_>, line: &str) -> Vec<Evidence
     // A panic may be in a helper that is not traced.
     let own =
         panic.filter(|&at| Some(&functions[step(trace, at).frame.function]) == function_at(functions, line));
-    let caller = panic.filter(|_| own.is_none()).map(|at| Evidence::at("that led to the panic".into(), at));
-    let panicked =
-        Evidence { remark: Some("panics here"), ..Evidence::at_line("that panicked".into(), line, own) };
-    [panicked].into_iter().chain(caller).collect()
+    let remark = own.map(|_| "panics here");
+    let caller = panic.map(|at| Evidence { remark, ..Evidence::at("that led to the panic".into(), at) });
+    // The statement comes first, because the call may fill a screen.
+    [Evidence::at_line("that panicked".into(), line, None)].into_iter().chain(caller).collect()
 }
 
 pub(super) fn waiting_thread(trace: &Trace, wait: &Wait) -> Option<Evidence> {

@@ -75,6 +75,8 @@ pub struct Analysis {
     pub nodes: Vec<usize>,
     /// The step that the failure is shown with.
     pub focus: Option<Position>,
+    /// True if a blocked thread accounts for a timeout, so that the threads say more than the code.
+    pub is_blocked: bool,
 }
 
 /// What the threads of the suspected `nodes` did, if the symptom calls for that.
@@ -179,7 +181,10 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     let mut anomalies =
         anomalies::anomalies(trace, group.unwrap_or(cluster).nodes(), moment.at, !question.is_action);
     anomalies.extend(misuse);
+    let is_blocked = question.symptom == Symptom::Timeout
+        && matches!(threads::obstacle(trace, question, &nodes), Some(threads::Obstacle::Blocking(_)));
     Analysis {
+        is_blocked,
         anomalies,
         sections: setup::setup(trace, moment.at).into_iter().chain(tables).chain(notes).collect(),
         events,

@@ -70,6 +70,12 @@ fn waiting_since(trace: &Trace, wait: &Wait) -> Duration {
     }
 }
 
+/// True for the wait of a thread that handles a request.
+fn is_handler(trace: &Trace, wait: &Wait) -> bool {
+    let first = trace.execution.waits_of(Some(wait.id)).last();
+    first.is_some_and(|first| first.kind == WaitKind::Start && first.receipt.is_some())
+}
+
 /// Since when the thread of a wait has kept its caller waiting. A handler that polls has many short waits.
 pub(super) fn pending_since(trace: &Trace, wait: &Wait) -> Duration {
     let first = trace.execution.waits_of(Some(wait.id)).last();
@@ -161,7 +167,11 @@ fn waits_on(trace: &Trace, question: Question<'_>, node: usize, open: &[&Wait], 
     }
     let urgency = |wait: &Wait| urgency(trace, question, wait, memory);
     let mut groups: Vec<Vec<&Wait>> = by_line.into_values().collect();
-    groups.sort_by_cached_key(|waits| (Reverse(urgency(waits[0])), waits[0].since));
+    groups.sort_by_cached_key(|waits| {
+        // A blocked call of the test goes before the requests that have queued up behind it.
+        let is_test_call = urgency(waits[0]) == Urgency::Stuck && !is_handler(trace, waits[0]);
+        (Reverse(urgency(waits[0])), !is_test_call, waits[0].since)
+    });
 
     let mut rows = Vec::new();
     let mut listed = Vec::new();

@@ -169,7 +169,11 @@ pub(crate) fn findings(test: &Test, seed: u64, violation: &Violation, details: R
         let proof = std::mem::replace(&mut report.sections[0].rows, vec![sentence(&violation.summary())]);
         report.sections.push(Section::new(SectionKind::Proof, "from the clients' history", proof));
     }
-    report.sections.sort_by_key(|section| section.kind);
+    let is_blocked = details.analysis.is_some_and(|analysis| analysis.is_blocked);
+    report.sections.sort_by_key(|section| match section.kind {
+        SectionKind::Threads if is_blocked => (SectionKind::Expected, true),
+        kind => (kind, false),
+    });
     report.add_legends();
     report
 }

@@ -19,9 +19,9 @@ pub(super) fn violation_of_warning(warning: &Warning) -> Violation {
 /// The violation for a failure that the simulator itself reports. `node` is that of the failed thread, if any.
 pub(super) fn violation_of(failure: &Failure, node: Option<NodeId>) -> Violation {
     let failure = &with_own_frames(failure);
-    let said = failure.cause.to_string();
+    let mut said = failure.cause.to_string();
     let (rule, expected) = match &failure.cause {
-        Cause::Panic { place, .. } => match failure.cause.unwritten() {
+        Cause::Panic { place, message } => match failure.cause.unwritten() {
             Some(what) => {
                 let (what, line) = next_to_write(what, &place.line);
                 let seen = Unwritten::new(line, what);
@@ -31,7 +31,10 @@ pub(super) fn violation_of(failure: &Failure, node: Option<NodeId>) -> Violation
             None if node == Some(NodeId::TESTER) || owner_of(&place.line) == Owner::Kit => {
                 (rule::KIT, "a verdict")
             }
-            None => (rule::NO_PANIC, "the servers keep running"),
+            None => {
+                said = format!("panic: {message}\n{} panicked at {}", place.thread, place.line);
+                (rule::NO_PANIC, "the servers keep running")
+            }
         },
         Cause::Deadlock { .. } | Cause::TimeLimit { .. } => (rule::CLUSTER_GOES_ON, "the test finishes"),
         Cause::Stuck { .. } => (rule::THREADS_GO_ON, "the test finishes"),
