@@ -70,8 +70,25 @@ pub(super) fn innermost_frames() -> (Vec<String>, bool) {
 fn is_in_timed_wait(trace: &str) -> bool {
     const WAITS: [&str; 6] =
         ["recv_timeout", "recv_deadline", "wait_timeout", "park_timeout", "wait_until", "sleep_until"];
-    frames(trace)
-        .any(|(function, place)| is_in_library(&place) && WAITS.iter().any(|name| function.contains(name)))
+    frames(trace).any(|(function, place)| {
+        let own_name = without_generics(function);
+        is_in_library(&place) && WAITS.iter().any(|name| own_name.contains(name))
+    })
+}
+
+/// A library's function names the caller's closures among its generic arguments.
+fn without_generics(function: &str) -> String {
+    let mut name = String::new();
+    let mut depth = 0_usize;
+    for letter in function.replace("->", "").chars() {
+        match letter {
+            '<' => depth += 1,
+            '>' => depth = depth.saturating_sub(1),
+            _ if depth == 0 => name.push(letter),
+            _ => {}
+        }
+    }
+    name
 }
 
 #[cfg(test)]
@@ -106,5 +123,9 @@ mod tests {
         assert!(frame("recv_timeout<u8>", "/rustc/1/library/std/src/sync/mpsc.rs"));
         assert!(!frame("try_recv<u8>", "/rustc/1/library/std/src/sync/mpsc.rs"));
         assert!(!frame("wait_until_applied", "./labkv/src/server.rs"));
+        let library = "/rustc/1/library/core/src/slice/iter.rs";
+        assert!(!frame("any<u8, fn() -> u8, labkv::wait_until_applied::{closure_env#0}>", library));
+        assert!(!frame("<Iter<u8> as Iterator>::any::<labkv::wait_until_applied::{closure#0}>", library));
+        assert!(frame("<std::sync::Condvar>::wait_timeout::<u8>", library));
     }
 }

@@ -361,6 +361,10 @@ impl Writer {
     pub fn request_arrived(&mut self, at: Duration, node: usize, call: u64, delivery: u64) {
         self.make_room();
         if let Some(sent) = self.requests.get(call) {
+            // Another copy may have been lost.
+            if let EventKind::Sent(message) = &mut self.trace.events[sent].deed {
+                message.lost = None;
+            }
             let place = self.add(at, node, "", EventKind::Received { sent });
             self.arrivals.set(delivery, place);
         }
@@ -380,7 +384,11 @@ impl Writer {
         let sent = if delivery == 0 { self.requests.get(call) } else { self.replies.get(delivery) };
         let Some(sent) = sent else { return };
         let deed = deed(sent);
-        if let (EventKind::Lost { .. }, EventKind::Sent(message)) = (&deed, &mut self.trace.events[sent].deed)
+        let is_arrival =
+            |event: &Event| matches!(event.deed, EventKind::Received { sent: other } if other == sent);
+        if matches!(deed, EventKind::Lost { .. })
+            && !self.trace.events[sent..].iter().any(is_arrival)
+            && let EventKind::Sent(message) = &mut self.trace.events[sent].deed
         {
             message.lost = Some(why.into());
         }

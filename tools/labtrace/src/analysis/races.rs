@@ -86,10 +86,13 @@ fn changes(trace: &Trace, question: Question<'_>, stall: &Wait) -> Option<String
     let mut first = BTreeMap::new();
     for writes in during.flat_map(|update| update.by_field()) {
         if let Some(rank) = subjects.iter().position(|&&subject| subject == writes[0].field.subject(false)) {
-            first.entry((rank, &writes[0].field)).or_insert(writes);
+            first.entry((rank, &writes[0].field)).or_insert((writes, 0)).1 += 1;
         }
     }
-    let texts =
-        Vec::from_iter(first.into_values().take(CHANGES_MAX).map(|writes| summarize(writes, VALUE_WIDTH)));
+    let mut texts = Vec::new();
+    for (writes, count) in first.into_values().take(CHANGES_MAX) {
+        let more = if count > 1 { format!(", the first of {count} changes") } else { String::new() };
+        texts.push(summarize(writes, VALUE_WIDTH) + &more);
+    }
     (!texts.is_empty()).then(|| texts.join("; "))
 }

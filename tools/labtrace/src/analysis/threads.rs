@@ -300,7 +300,7 @@ fn wait_chain(
             text += &format!(", {} after its request arrived", span(at - pending));
         }
         if rows.is_empty() && alike.len() > 1 {
-            text += &format!(" ({} such threads)", alike.len());
+            text += &format!(" ({} threads wait here)", alike.len());
         }
         rows.push(thread_row(trace, wait.thread, text, wait.line.as_deref()));
         if let Some((holder, Some(line))) = &wait.holder {

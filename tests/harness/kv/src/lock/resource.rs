@@ -121,12 +121,12 @@ impl Resource {
         };
         if let Some((other, highest)) = self.highest.filter(|&(_, highest)| token < highest) {
             let summary = match lost.is_empty() {
-                true => "a stale lock holder wrote to the resource",
-                false => "a stale lock holder overwrote an update",
+                true => "a write with a stale token was accepted",
+                false => "a write with a stale token overwrote an update",
             };
             history.fail(
                 rule::GUARD_ADMITS_THE_LATEST,
-                format!("the fencing check rejects C{program}, which has lost the lock"),
+                format!("the fencing check rejects token {}", token.0),
                 format!(
                     "{summary}\nThe fencing check accepted C{other} with token {}, and then C{program} \
                      with token {}.\nC{program} wrote {number}. {lost}",

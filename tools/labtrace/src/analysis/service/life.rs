@@ -89,7 +89,7 @@ impl Life {
         });
         let mut title = self
             .request
-            .map_or("behind this reply".into(), |id| format!("of {}", trace.requests.list[id].text));
+            .map_or("before the failure".into(), |id| format!("of {}", trace.requests.list[id].text));
         title.extend(
             (shown.len() < effective.len() || (self.abnormal.is_some() && !futile.is_empty()))
                 .then(|| format!("; {} of {} attempts", shown.len(), attempts.len())),
