@@ -213,6 +213,11 @@ impl CallLog {
         }
     }
 
+    /// Records that network faults have ended. Unlike `World::note_network`, this is not part of the trace hash.
+    pub(super) fn note_end_of_faults(&self, what: &str) {
+        self.note_fault(NodeId::TESTER, Topic::Fault, what);
+    }
+
     /// Records a fault that the test injected into a node.
     fn note_fault(&self, node: NodeId, topic: Topic, what: &str) {
         if self.context.world().is_recording() {

@@ -101,6 +101,7 @@ impl ShardCluster {
     /// Ends all network and server faults. Groups that were shut down stay down.
     pub fn heal(&mut self) {
         self.world.clear_rules();
+        self.call_log.note_end_of_faults("the network heals");
         self.step_stalls.span.set(None);
         self.world.release(|_| true);
         self.clusters.values().for_each(|cluster| cluster.borrow_mut().heal());

@@ -151,6 +151,7 @@ impl Retry<'_> {
         store.wait_until(&call, || call.is_over() || !world.held().is_empty());
         let is_sent = !world.held().is_empty();
         world.remove_rule(holding);
+        store.call_log.note_end_of_faults("no further messages are held");
         let mut outage = vec![self.rule(Links::To(caller), Effect::Lose(1.0))];
         if self.fault == Fault::FormerLeader {
             for group in [X, Y] {
