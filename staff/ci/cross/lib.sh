@@ -74,9 +74,9 @@ check_hazards() {
 
     HAZARD=harmless grade_reference 2a::vote_table --seeds 1 >/dev/null
     for hazard in sleep sleep_and_lock sleep_forever; do
-        expect_report "$hazard" "$(at_line "\"$hazard\" =>").* std::thread::sleep blocks all servers"
+        expect_report "$hazard" " std::thread::sleep blocks all servers.*$(at_line "\"$hazard\" =>")"
     done
-    expect_report spawn "$(at_line '"spawn" =>').* std::thread::spawn starts a real thread"
+    expect_report spawn " std::thread::spawn starts a real thread.*$(at_line '"spawn" =>')"
     expect_report condvar "is blocked by something outside the simulation,\?$(at_line wait_timeout)"
     expect_report park "is blocked by something outside the simulation,\?$(at_line park_timeout)"
     expect_report memory "exceeded its memory limit.* handler',\?$(at_line '"memory" =>')"

@@ -91,6 +91,10 @@ fn flaw_in_order(text: &str) -> Option<String> {
             }
         }
     }
+    // The chain of a blocked thread comes before its code.
+    if labels.get(2) == Some(&"threads") {
+        ranks.remove(2);
+    }
     if ranks.starts_with(&[0, 1]) && ranks.is_sorted() {
         return None;
     }
@@ -150,6 +154,7 @@ mod tests {
         report.add(SectionKind::Checked, "");
         report.add(SectionKind::Expected, "");
         report.add(SectionKind::Threads, describe_idle("S0"));
+        report.add(SectionKind::Events, "");
         report.add(last, "");
         flaw_in_text(&report, &["S0".into(), "C0".into()]).unwrap_or_default()
     }

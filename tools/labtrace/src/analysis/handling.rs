@@ -117,7 +117,7 @@ pub(super) fn late_reply(trace: &Trace, input: usize) -> Option<Evidence> {
     }
     let EventKind::Received { sent } = event.deed else { return None };
     let title = format!(
-        "with which {} stopped waiting at {}; \"{}\" from {} arrived at {}, and no other thread received it",
+        "in which a wait on {} timed out at {}; \"{}\" from {} arrived at {}, and no other thread received it",
         trace.names[event.node],
         seconds(until),
         trace.line(sent).what,

@@ -167,10 +167,14 @@ fn waits_on(trace: &Trace, question: Question<'_>, node: usize, open: &[&Wait], 
     }
     let urgency = |wait: &Wait| urgency(trace, question, wait, memory);
     let mut groups: Vec<Vec<&Wait>> = by_line.into_values().collect();
+    // A blocked call of the test goes before the requests that have queued up behind it, even at the same line.
+    let is_test_call = |wait: &Wait| urgency(wait) == Urgency::Stuck && !is_handler(trace, wait);
+    for waits in &mut groups {
+        waits.sort_by_key(|wait| !is_test_call(wait));
+    }
     groups.sort_by_cached_key(|waits| {
-        // A blocked call of the test goes before the requests that have queued up behind it.
-        let is_test_call = urgency(waits[0]) == Urgency::Stuck && !is_handler(trace, waits[0]);
-        (Reverse(urgency(waits[0])), !is_test_call, waits[0].since)
+        let first = waits[0];
+        (!is_test_call(first), !is_blocked(first, at), Reverse(urgency(first)), first.since)
     });
 
     let mut rows = Vec::new();
@@ -300,7 +304,7 @@ fn wait_chain(
             text += &format!(", {} after its request arrived", span(at - pending));
         }
         if rows.is_empty() && alike.len() > 1 {
-            text += &format!(" ({} threads wait here)", alike.len());
+            text += &format!(" ({} threads here)", alike.len());
         }
         rows.push(thread_row(trace, wait.thread, text, wait.line.as_deref()));
         if let Some((holder, Some(line))) = &wait.holder {
