@@ -13,10 +13,11 @@
 
 use std::time::Duration;
 
-use super::calls::{call, end_of_thread, is_condition};
+use super::calls::{end_of_thread, is_condition};
 use super::handling::{handling, late_reply};
 use super::inputs::last_input;
-use super::positions::{Position, end_of, step, step_at, step_of_event, steps_of};
+use super::piece::{Evidence, method_call};
+use super::positions::{Position, step, step_at, step_of_event, steps_of};
 use super::question::{Question, Symptom};
 use super::races::race;
 use super::threads::{Obstacle, exited_thread, obstacle, thread_name};
@@ -26,68 +27,10 @@ use crate::event::{Direction, EventKind, Payload};
 use crate::execution::{Activation, MethodCall, Rejected, Wait, WaitKind, function_at, split};
 use crate::meaning::Subject;
 use crate::outline::Outline;
-use crate::shorten::abridged;
 use crate::steps::TRIGGERS_MAX;
 use crate::trace::Trace;
 
 const OUTLINES_MAX: usize = 2;
-
-/// The width to which a result or a reply is cut.
-pub(super) const RESULT_WIDTH: usize = 48;
-
-/// A call, and why it is shown.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Evidence {
-    /// Completes "code ...".
-    pub(super) title: String,
-    /// The step up to which it is shown. `None` if the code is not traced, or its steps were not recorded.
-    pub(super) end: Option<Position>,
-    /// `path:line`, which is shown alone if there are no steps.
-    pub(super) line: Option<String>,
-    /// The step that the title is about, such as a write or a wait.
-    pub(super) key: Option<Position>,
-    /// What happened while the thread was stalled at its key.
-    pub(super) stall: Option<String>,
-    /// What happened at its key, unless a change or a stall beside it shows that.
-    pub(super) remark: Option<&'static str>,
-    /// The step that took the lock for which its key waits.
-    pub(super) locked: Option<Position>,
-    /// What the call returned or replied.
-    pub(super) result: Option<String>,
-    /// The step that returned or sent the value that the check has rejected.
-    pub(super) reply: Option<Position>,
-    /// The lines at which other threads have passed its input on.
-    pub(super) relays: Vec<String>,
-}
-
-impl Evidence {
-    /// A call up to its `end`.
-    pub(super) fn up_to(title: String, end: Position) -> Evidence {
-        Evidence { title, end: Some(end), ..Evidence::default() }
-    }
-
-    /// A call up to the step with which it replied.
-    pub(super) fn up_to_reply(title: String, reply: Position) -> Evidence {
-        Evidence { reply: Some(reply), ..Evidence::up_to(title, reply) }
-    }
-
-    /// A call up to its `key`.
-    pub(super) fn at(title: String, key: Position) -> Evidence {
-        Evidence { key: Some(key), ..Evidence::up_to(title, key) }
-    }
-
-    /// Like [`Evidence::at`], for a line whose step may be unknown.
-    pub(super) fn at_line(title: String, line: &str, key: Option<Position>) -> Evidence {
-        Evidence { title, line: Some(line.into()), key, end: key, ..Evidence::default() }
-    }
-
-    /// True if its outline has the step `at`.
-    fn includes(&self, trace: &Trace, at: Option<Position>) -> bool {
-        self.end.is_some_and(|end| {
-            call(trace, self.key.unwrap_or(end), end).0.iter().any(|(own, _)| Some(*own) == at)
-        })
-    }
-}
 
 /// The calls to show for a failure on `node`. `find` is asked unless the
 /// check has rejected the result of a method.
@@ -139,16 +82,6 @@ pub(super) fn rejected_call(trace: &Trace, at: Duration) -> Option<&MethodCall> 
     let is_testers = execution.threads.get(checker).is_none_or(|thread| thread.node == 0);
     let latest = || execution.activations.iter().rfind(|one| one.thread == checker).map(|one| one.id);
     execution.calls.iter().rfind(is_meant).filter(|call| is_testers || call.activation == latest())
-}
-
-pub(super) fn method_call(trace: &Trace, call: &MethodCall) -> Option<Evidence> {
-    let MethodCall { method, node, returned_at, .. } = call;
-    let [from, to] = [call.invoked_at, *returned_at].map(seconds);
-    let time = if from == to { format!("at {to}") } else { format!("from {from} to {to}") };
-    let title = format!("of `{method}`, as it ran on {} {time}", trace.names[*node]);
-    let result =
-        call.result.as_ref().map(|result| format!("`{method}` returns {}", abridged(result, RESULT_WIDTH)));
-    Some(Evidence { result, ..Evidence::up_to_reply(title, end_of(trace, call.activation?)?) })
 }
 
 /// The evidence for a failure, most direct first. `event` is the one that violated the rule, if one did. `futile` are
@@ -273,21 +206,6 @@ pub(super) fn delay(trace: &Trace, question: Question<'_>, line: &str) -> Option
     };
     let wait = trace.execution.waits.iter().rfind(is_meant).filter(|_| !trace.execution.is_rafts(line))?;
     Some(Evidence { title: "at which the operation was delayed".into(), ..waiting_thread(trace, wait)? })
-}
-
-/// Such as `, for "vote granted, term 2" from S1`; empty unless the event is an input.
-pub(super) fn for_input(trace: &Trace, event: Option<usize>) -> String {
-    match event.map(|event| &trace.events[event].deed) {
-        Some(&EventKind::Received { sent }) => {
-            format!(", for \"{}\" from {}", trace.line(sent).what, trace.names[trace.events[sent].node])
-        }
-        Some(&EventKind::Unanswered { sent }) => {
-            format!(", for a call without a reply: {}", trace.line(sent).what)
-        }
-        Some(EventKind::Applied { index, .. }) => format!(", for entry {index}"),
-        Some(EventKind::AppliedSnapshot(last)) => format!(", for the snapshot up to entry {}", last.index),
-        _ => String::new(),
-    }
 }
 
 /// The calls behind a wrong output, or behind an input that had no effect.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::calls::{DEPTH_MAX, Steps, call, is_condition};
 use super::effects::{self, Effect};
-use super::evidence::Evidence;
+use super::piece::Evidence;
 use super::positions::{Position, step};
 use super::question::Question;
 use super::stack;

@@ -2,7 +2,7 @@
 //! thread. Where no cause is recorded, it stops.
 
 use super::calls::{end_of_handler, end_of_iteration, handlers, is_condition, result_sender};
-use super::evidence::{Evidence, RESULT_WIDTH, for_input, method_call};
+use super::piece::{Evidence, RESULT_WIDTH, for_input, method_call};
 use super::positions::{end_of, step, step_at, steps_of};
 use crate::describe::seconds;
 use crate::event::{Direction, EventKind};

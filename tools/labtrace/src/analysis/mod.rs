@@ -17,6 +17,7 @@ mod inputs;
 mod latency;
 mod methods;
 mod output;
+mod piece;
 mod positions;
 mod question;
 mod races;
@@ -91,11 +92,7 @@ fn thread_section(trace: &Trace, question: Question<'_>, nodes: &[usize]) -> Opt
 }
 
 /// The code of a slow operation's longest wait.
-fn longest_wait(
-    trace: &Trace,
-    question: Question<'_>,
-    threads: Option<&Section>,
-) -> Option<evidence::Evidence> {
+fn longest_wait(trace: &Trace, question: Question<'_>, threads: Option<&Section>) -> Option<piece::Evidence> {
     let wait = threads.filter(|section| section.kind == SectionKind::Time)?.rows.first()?.source()?;
     evidence::delay(trace, question, &wait.location)
 }

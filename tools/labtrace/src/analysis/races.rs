@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::iter;
 
-use super::evidence::Evidence;
+use super::piece::Evidence;
 use super::positions::{Position, end_of, includes, steps_of};
 use super::question::Question;
 use super::threads::{span, thread_name};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::evidence::{Evidence, for_input};
+use super::piece::{Evidence, for_input};
 use super::positions::{step_at, step_of_update};
 use super::question::Question;
 use crate::describe::seconds;

@@ -19,7 +19,7 @@ use self::life::Life;
 use self::origin::Observation;
 use self::replicas::{Delivery, Input, Replicas};
 use super::calls::{end_of_handler, result_sender};
-use super::evidence::Evidence;
+use super::piece::Evidence;
 use super::positions::Position;
 use super::question::{Question, Symptom};
 use crate::event::EventKind;
