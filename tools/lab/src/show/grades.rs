@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use labgrading::{Catalog, Class, FailureReport, SeedRange, Test};
+use labtrace::report::SectionKind;
 
 use super::warnings::{self, NAMES, and_more, indented};
 use crate::kit::{Code, Given};
@@ -101,10 +102,28 @@ impl Verdicts {
             return String::new();
         }
         let first = self.causes.entry(failure.cause.clone()).or_insert_with(|| grade.test.id.clone());
-        let summary = if *first == grade.test.id { failure.summary.clone() } else { format!("like {first}") };
-        let failure = FailureReport { summary, ..failure.clone() };
-        Cause { grades: vec![(grade, &failure)], chosen: None }.line(width, false)
+        let summary =
+            if *first == grade.test.id { early_summary(grade, failure) } else { format!("like {first}") };
+        early_line(grade, failure, summary, width)
     }
+}
+
+/// The summary of a failure whose report comes later. If the run has yet to be shrunk, that report will show another run,
+/// which shares only the violated rule.
+fn early_summary(grade: &Grade, failure: &FailureReport) -> String {
+    let Some(report) = grade.run.report.as_ref().filter(|report| report.leads.is_brief) else {
+        return failure.summary.clone();
+    };
+    let has_faults = report.section(SectionKind::Faults).or(report.section(SectionKind::Steps)).is_some();
+    match report.section(SectionKind::Checked) {
+        Some(rule) if has_faults => format!("violates: {}", rule.title),
+        _ => failure.summary.clone(),
+    }
+}
+
+fn early_line(grade: &Grade, failure: &FailureReport, summary: String, width: usize) -> String {
+    let failure = FailureReport { summary, ..failure.clone() };
+    Cause { grades: vec![(grade, &failure)], chosen: None }.line(width, false)
 }
 
 /// The warnings, the reports and the score.
@@ -215,9 +234,9 @@ pub fn telling(grades: &Grades) -> Vec<&Grade> {
 
 /// Formats a failure that is reported while other tests are still running.
 pub(crate) fn early_failure(grade: &Grade, width: usize) -> String {
-    let cause =
-        Cause { grades: grade.failure().map(|failure| (grade, failure)).into_iter().collect(), chosen: None };
-    format!("{}{:NAMES$}The other tests are still running.\n", cause.line(width, false), "")
+    let Some(failure) = grade.failure() else { return String::new() };
+    let line = early_line(grade, failure, early_summary(grade, failure), width);
+    format!("{line}{:NAMES$}The other tests are still running.\n", "")
 }
 
 /// Failures that probably have the same cause.

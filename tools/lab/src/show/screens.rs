@@ -4,6 +4,7 @@ use insta::assert_snapshot;
 use std::time::Duration;
 
 use labgrading::{Catalog, Class, Evidence, FailureReport, Outcome, SeedRange, Warning};
+use labtrace::report::{Report, SectionKind};
 use labtrace::{Direction, Entries, EntryId, EventKind, Message, Outline, Payload, Saved, TraceFile, Writer};
 
 use super::*;
@@ -102,6 +103,27 @@ fn a_pipe_gets_each_verdict_in_turn() {
     let rest =
         super::results_after_verdicts(&catalog, &grades, None, Code::STUDENT, WIDTH, super::Reports::Few);
     check("screen-piped", &(lines + &rest));
+}
+
+#[test]
+fn an_early_row_says_only_what_a_shrunk_run_will_share() {
+    let mut grades = grades(&sample_catalog());
+    let grade = grades.0.iter_mut().find(|grade| grade.test.id == "2b::resends").unwrap();
+    for (kind, is_brief, expected) in [
+        (SectionKind::Faults, true, "violates: no thread is stuck"),
+        (SectionKind::Steps, true, "violates: no thread is stuck"),
+        (SectionKind::Faults, false, "deadlock"),
+        (SectionKind::Setup, true, "deadlock"),
+    ] {
+        let mut report = Report::default();
+        report.add(SectionKind::Checked, "no thread is stuck");
+        report.add(kind, "");
+        report.leads.is_brief = is_brief;
+        grade.run.report = Some(report);
+        for row in [super::Verdicts::default().line(grade, WIDTH), early_failure(grade, WIDTH)] {
+            assert!(row.contains(expected), "{row}");
+        }
+    }
 }
 
 #[test]
