@@ -14,10 +14,10 @@ pub(crate) struct FaultSelection {
 }
 
 impl FaultSelection {
-    /// Adds faults to the list for the report.
-    pub(crate) fn list(&self, faults: impl Iterator<Item = (usize, String)>) {
+    /// Adds a fault that has begun to the list for the report.
+    pub(crate) fn list(&self, number: usize, description: String) {
         let mut listed = self.listed.lock();
-        listed.extend(faults);
+        listed.push((number, description));
         listed.sort();
     }
 

@@ -53,7 +53,6 @@ pub fn run(system: &mut dyn SystemUnderTest, storm: Storm) -> Vec<ServerId> {
     let selection = &context.outputs.faults;
     let faults: Vec<(usize, Fault)> =
         (first..).zip(plan.faults).filter(|(number, _)| selection.has(*number)).collect();
-    selection.list(faults.iter().map(|(number, fault)| (*number, named(fault.describe()))));
     let mut events: Vec<(Duration, Event)> = Vec::new();
     for (index, (_, fault)) in faults.iter().enumerate() {
         events.extend([(fault.at, Event::Begin(index)), (fault.at + fault.span, Event::End(index))]);
@@ -73,6 +72,7 @@ pub fn run(system: &mut dyn SystemUnderTest, storm: Storm) -> Vec<ServerId> {
         match event {
             Event::Begin(index) => {
                 let (number, fault) = &faults[index];
+                selection.list(*number, named(fault.describe()));
                 world.note(&format!("fault {number} begins: {}", named(fault.kind.describe())));
                 context.outputs.probes.begin_fault(fault.category);
                 undo[index] = Some(injector.begin(&fault.kind));
