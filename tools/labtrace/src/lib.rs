@@ -87,5 +87,6 @@ pub use self::log_commands::has_marks;
 /// For the kit's own crates. Any release may change these items.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::trace::note_end_of_fault;
     pub use crate::unwatched::{FULL_TRACE, choose_gap, note_gap};
 }

@@ -47,6 +47,8 @@ pub struct Trace {
     pub(crate) pauses: Vec<(Duration, usize, bool)>,
     /// The nodes on each side of a partition, by the serial number of its event.
     pub(crate) partitions: BTreeMap<usize, Vec<Vec<usize>>>,
+    /// When a network fault ended, by the serial number of the event with which it began.
+    pub(crate) fault_ends: BTreeMap<usize, Duration>,
     /// True if some servers may not be voters, so a leader need not contact them all.
     pub(crate) is_reconfigurable: bool,
     /// True if all servers but the first are scripted.
@@ -499,4 +501,9 @@ impl Writer {
             numbered.0.iter_mut().for_each(|place| *place = place.and_then(|old| places[old]));
         }
     }
+}
+
+/// Records the end of the network fault that began with the event with this serial number.
+pub fn note_end_of_fault(writer: &mut Writer, serial: usize, at: Duration) {
+    writer.trace.fault_ends.insert(serial, at);
 }

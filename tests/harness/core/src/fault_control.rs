@@ -8,6 +8,7 @@ use labrpc::{
     Effect, HeldMessage, InFlight, Kinds, Leg, LinkRule, LinkRuleId, Links, Moment, NodeId, Stalls, World,
     unreliable,
 };
+use labtrace::internal::note_end_of_fault;
 
 use crate::context::Context;
 use crate::fact::Fact;
@@ -44,6 +45,8 @@ pub struct FaultControl {
     servers: Vec<ServerFaults>,
     /// The network rules that suspend liveness checks.
     lossy_rules: Vec<LinkRuleId>,
+    /// In a recorded run, each rule with the serial number of the event that announced it.
+    announced_rules: Vec<(LinkRuleId, usize)>,
     /// The number of active targeted stalls.
     targeted_stalls: usize,
     fault_free: FaultFreePeriod,
@@ -79,6 +82,7 @@ impl FaultControl {
             observers,
             servers: vec![ServerFaults::default(); nodes.servers],
             lossy_rules: Vec::new(),
+            announced_rules: Vec::new(),
             targeted_stalls: 0,
             fault_free: FaultFreePeriod::new(world.clone(), nodes, Strictness::Liveness),
             on_change: Box::new(on_change),
@@ -199,6 +203,7 @@ impl FaultControl {
     pub fn heal(&mut self) {
         self.world().clear_rules();
         self.lossy_rules.clear();
+        self.announced_rules.clear();
         for server in 0..self.len() {
             self.servers[server].is_disconnected = false;
             (0..self.len()).for_each(|peer| self.set_link(server, peer, Link::Up));
@@ -241,6 +246,7 @@ impl FaultControl {
 
     /// Adds a network rule, which determines what happens to the messages it matches.
     pub fn add_rule(&mut self, rule: LinkRule) -> LinkRuleId {
+        let serial = self.world().is_recording().then(|| self.context.trace().lock().added());
         self.world().note_network(&rule.describe(|node| self.world().names().swap_remove(node.0 as usize)));
         let is_fair = match &rule.effect {
             Effect::Delay(range) => range.end <= FAIR_DELAY,
@@ -248,6 +254,7 @@ impl FaultControl {
             Effect::ExtraDelay { .. } | Effect::Lose(_) | Effect::Hold => false,
         };
         let id = self.world().add_rule(rule);
+        self.announced_rules.extend(serial.map(|serial| (id, serial)));
         if !is_fair {
             self.lossy_rules.push(id);
         }
@@ -285,6 +292,10 @@ impl FaultControl {
     pub fn remove_rule(&mut self, rule: LinkRuleId) {
         self.world().remove_rule(rule);
         self.lossy_rules.retain(|&lossy| lossy != rule);
+        if let Some(position) = self.announced_rules.iter().position(|&(id, _)| id == rule) {
+            let (_, serial) = self.announced_rules.remove(position);
+            note_end_of_fault(&mut self.context.trace().lock(), serial, self.world().now());
+        }
         self.note_change();
     }
 

@@ -147,6 +147,10 @@ impl HistoryBuilder<'_> {
             };
             line.end += &format!(" ({} times, {last})", reported.times);
         }
+        let source = self.trace.sources.get(reported.last);
+        if let Some(&end) = source.and_then(|source| self.trace.fault_ends.get(&source.serial)) {
+            line.end += &format!(", until {}", seconds(end));
+        }
         line
     }
 

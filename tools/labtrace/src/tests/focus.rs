@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::{Script, moment};
+use crate::internal::note_end_of_fault;
 use crate::{Direction, EventKind, FailurePoint, Message, Payload, Stall, Trace};
 
 const C0: usize = 4;
@@ -99,4 +100,35 @@ fn a_slow_reply_comes_with_its_request_and_its_handlers_stall() {
     assert_eq!([told[0].as_str(), told[told.len() - 1].as_str()], ["C0 -> S0  Get at 1", "S0 -> C0  Ok"]);
     let stalls = trace.stalls_behind(ms(99), "tests", &trace.events_before(failure).chain).join("\n");
     assert!(stalls.contains("server.rs:0") && stalls.matches("stalled for").count() == 1, "{stalls}");
+}
+
+#[test]
+fn a_request_is_lost_only_if_no_copy_arrives() {
+    let lose = |script: &mut Script, call| {
+        script.writer.fate(ms(2), C0, (call, 0), "lost", |sent| EventKind::Lost { sent });
+    };
+    let mut script = Script::new();
+    let arrived_first = script.get(1, C0);
+    lose(&mut script, arrived_first);
+    for call in [2, 3] {
+        script.writer.request(ms(2), C0, "Get", message(call, 1));
+        lose(&mut script, call);
+    }
+    script.writer.request_arrived(ms(3), 1, 2, 2);
+    let trace = script.with_clients();
+    let messages = trace.events.iter().filter_map(|event| event.message());
+    let lost: Vec<bool> = messages.map(|message| message.lost.is_some()).collect();
+    assert_eq!(lost, [false, false, true]);
+}
+
+#[test]
+fn a_network_fault_is_shown_with_its_end() {
+    let mut script = Script::new();
+    script.writer.add(ms(1), 0, "messages are held", EventKind::Network);
+    note_end_of_fault(&mut script.writer, 0, ms(2));
+    script.writer.add(ms(3), 0, "messages are lost", EventKind::Network);
+    script.get(4, C0);
+    let lines = texts(&script.with_clients(), moment(4));
+    assert!(lines[0].ends_with("messages are held, until 0.002000"), "{lines:?}");
+    assert!(lines[1].ends_with("messages are lost"), "{lines:?}");
 }
