@@ -6,6 +6,7 @@
 mod progress;
 
 use std::collections::BTreeMap;
+use std::fmt::{self, Debug, Formatter};
 use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
@@ -110,6 +111,15 @@ pub(super) struct Before {
     highest: Option<Token>,
 }
 
+/// A fact whose `Debug` is its text, without quotes.
+struct Remark(String);
+
+impl Debug for Remark {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
 impl LockHistory {
     pub(super) fn new(context: &Context, programs: usize, lease: Duration) -> LockHistory {
         let since = context.world().now();
@@ -143,6 +153,12 @@ impl LockHistory {
     pub(super) fn note(&self, node: NodeId, program: usize, what: impl Into<String>) {
         let what = what.into();
         self.record(program, what.clone(), || self.context.world().note_of(node, &what));
+    }
+
+    /// Like [`LockHistory::note`], but it is not part of the trace hash.
+    pub(super) fn remark(&self, node: NodeId, program: usize, what: impl Into<String>) {
+        let what = what.into();
+        self.record(program, what.clone(), || self.context.world().note_fact(node, || Remark(what)));
     }
 
     /// Runs `happen` and records its event for reports. The simulator already adds the event to the trace.

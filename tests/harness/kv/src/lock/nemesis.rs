@@ -136,12 +136,14 @@ impl Nemesis {
                     world.add_rule(LinkRule { links, kinds: Kinds::Only(kind), leg: Some(leg), effect });
                 thread::sleep(lasts / 2);
                 world.remove_rule(rule);
+                program.remark(format!("has no further {kind} {what} delayed"));
             }
             Fault::Stalls => {
                 program.note("has its threads stalled at random");
                 world.stall(node, Some(scaled_stalls(&self.context, 8, lease / 8)));
                 thread::sleep(lasts);
                 world.stall(node, None);
+                program.remark("has no further threads stalled");
             }
             Fault::TimeoutStalls => {
                 program.note("has its threads stalled when a timeout fires");
@@ -150,6 +152,7 @@ impl Nemesis {
                 world.stall_at_timeouts(node, Stalls { one_in, span: lease / 4..lease * 2 });
                 thread::sleep(lasts);
                 world.stall(node, None);
+                program.remark("has no further threads stalled");
             }
         }
     }

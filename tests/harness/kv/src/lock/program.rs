@@ -202,10 +202,10 @@ impl Program {
     /// Reads the resource's counter.
     pub fn read(&self, token: Token) -> Result<u64, Refused> {
         let number = self.access(token, None);
-        self.note(match number {
-            Ok(number) => format!("reads {number} from the resource"),
-            Err(Refused) => format!("is rejected by the resource: token {}", token.0),
-        });
+        match number {
+            Ok(number) => self.note(format!("reads {number} from the resource")),
+            Err(Refused) => self.note_rejection(token),
+        }
         number
     }
 
@@ -214,9 +214,14 @@ impl Program {
         self.note(format!("writes {number} to the resource"));
         let result = self.access(token, Some(number));
         if result.is_err() {
-            self.note(format!("is rejected by the resource: token {}", token.0));
+            self.note_rejection(token);
         }
         result
+    }
+
+    /// This goes only to the trace, because a report already has the resource's decision.
+    fn note_rejection(&self, token: Token) {
+        self.context.world().note_of(self.node, &format!("is rejected by the resource: token {}", token.0));
     }
 
     /// Retries a request to the resource until it gets a reply.
@@ -239,6 +244,10 @@ impl Program {
 
     pub(super) fn note(&self, what: impl Into<String>) {
         self.history.note(self.node, self.number, what);
+    }
+
+    pub(super) fn remark(&self, what: impl Into<String>) {
+        self.history.remark(self.node, self.number, what);
     }
 }
 

@@ -45,6 +45,7 @@ impl Debug for Access {
 }
 
 struct Resource {
+    node: NodeId,
     number: u64,
     /// `None` if the resource accepts every token.
     guard: Option<GuardHandle>,
@@ -61,7 +62,7 @@ pub(super) fn start_resource(world: &World, name: &str, history: &LockHistory, i
         // Until `Guard` is implemented, the resource accepts every token; the paused-writer test shows the
         // consequence.
         let guard = is_guarded.then(GuardHandle::make).flatten();
-        let resource = Resource { number: 0, guard, last_writer: None, highest: None };
+        let resource = Resource { node, number: 0, guard, last_writer: None, highest: None };
         let resource = Arc::new(Mutex::new(resource));
         Handlers::new().with(move |access: Access| {
             let mut resource = resource.lock();
@@ -78,6 +79,11 @@ impl Resource {
         let token = Token(token);
         let is_admitted =
             self.guard.as_mut().is_none_or(|guard| history.context.call("admits", || guard.admits(token)));
+        // No client sees the fate of a request that the network has duplicated.
+        if !is_admitted || self.highest.is_some_and(|(_, highest)| token < highest) {
+            let fate = if is_admitted { "accepted" } else { "rejected" };
+            history.remark(self.node, program, format!("has its {access:?} {fate} by the resource"));
+        }
         if !is_admitted {
             self.check_refusal(program, token, history);
             return Err(Refused);
