@@ -127,12 +127,9 @@ pub(super) fn old_append_after_newer(test: Graded) {
         append_accepted(script, append(5, 1, NO_ENTRY, &[4, 5], 0), "the older message with entries 1 and 2");
         append_accepted(script, append(5, 1, entry_id(1, 4), &[], 0), "an old heartbeat after entry 1");
         let causes = [
-            (
-                entry_id(2, 5),
-                "the older message, which contains only entries 1 and 2, removed entries 3 and 4",
-            ),
-            (entry_id(1, 4), "the old heartbeat after entry 1 removed entries 2 to 4"),
-            (entry_id(6, 5), "S0 appended the two entries of the older message a second time"),
+            (entry_id(2, 5), "entries 3 and 4 are gone after an older message and an old heartbeat"),
+            (entry_id(1, 4), "entries 2 to 4 are gone after an older message and an old heartbeat"),
+            (entry_id(6, 5), "the log has grown by two entries after an older message with entries 1 and 2"),
         ];
         candidates::check_last(script, entry_id(1, 4), entry_id(4, 5), &causes);
         overlaps::later_leaders_overtake(script);
@@ -276,8 +273,8 @@ pub(super) fn backs_up(test: Graded) {
             format_args!("S0 repairs S1's log, so that its entries have terms {wanted:?}"),
             is_repaired,
             format_args!(
-                "S1's log started with terms {:?} and after 5 s has {log:?}; its rejections are sent {} a \
-                 ConflictHint",
+                "S0 has not repaired S1's log after 5 s\nIts terms were {:?}, and are now {log:?}. S1 is \
+                 scripted: in this run, it rejects {} a ConflictHint.",
                 followers[which],
                 if hints { "with" } else { "without" }
             ),

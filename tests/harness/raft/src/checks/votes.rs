@@ -68,7 +68,7 @@ impl OneVote {
         match self.granted.insert((term, server), asker) {
             Some(earlier) if earlier != asker => Err(two_votes(server, term, earlier, asker)),
             _ if asker == server => Ok(()),
-            _ if self.led.contains((term, server)) => Err(two_votes(server, term, server, asker)),
+            _ if self.led.contains((term, server)) => Err(vote_after_leading(server, term, asker)),
             _ if self.stood.contains((term, voter)) && !self.heard_leader.contains((term, voter)) => {
                 Err(stray_request(server, term, asker))
             }
@@ -94,6 +94,13 @@ fn implied_vote(voter: ServerId, other: ServerId, request: &RaftRequest) -> Viol
     let seen =
         format!("S{voter} voted for S{other} in term {term}, but then sent {kind} as leader of that term");
     Violation { seen, ..two_votes(voter, term, other, voter) }
+}
+
+/// The violation for a server that votes for `other` after a leader's request. No first vote has been observed.
+fn vote_after_leading(voter: ServerId, term: Term, other: ServerId) -> Violation {
+    let seen =
+        format!("S{voter} sent a request as leader of term {term}, but then voted for S{other} in that term");
+    Violation { seen, ..two_votes(voter, term, voter, other) }
 }
 
 fn stray_request(voter: ServerId, term: Term, other: ServerId) -> Violation {
