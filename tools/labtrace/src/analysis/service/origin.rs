@@ -168,6 +168,8 @@ impl<'a> Observation<'a> {
     /// The link since which the watched value has been wrong.
     fn divergence(&self, agreement: &[Option<bool>]) -> Option<Fault<'a>> {
         let right = agreement.iter().rposition(|agrees| *agrees == Some(true)).map_or(0, |last| last + 1);
+        // A put replaces the value, whether that was right or not.
+        let right = right.max(self.lineage.links.iter().rposition(|link| self.is_put(link)).unwrap_or(0));
         let wrong = right + agreement[right..].iter().position(Option::is_some)?;
         let (link, unknown) = (&self.lineage.links[wrong], &self.lineage.links[right..wrong]);
         // Values are not compared while a shard is frozen.
@@ -188,6 +190,12 @@ impl<'a> Observation<'a> {
         let is_certain = unknown.iter().all(|other| other.delivery.is_exact || !self.concerns_key(other))
             || self.concerns_key(link) && self.write_to_key(link).is_some() && link.effect != Effect::Write;
         is_certain.then(|| Fault::Delivery(link.clone(), self.write_to_key(link)))
+    }
+
+    fn is_put(&self, link: &Link<'_>) -> bool {
+        let is_put =
+            |other: &Request| other.key == self.request.key && matches!(other.action, Action::Put(_));
+        link.effect == Effect::Write && self.replicas.request_of(link.delivery).is_some_and(is_put)
     }
 
     fn concerns_key(&self, link: &Link<'_>) -> bool {
