@@ -88,6 +88,13 @@ pub enum WaitKind {
     Stall,
 }
 
+impl WaitKind {
+    /// True if a thread goes on with the same activation afterwards, because it has not waited for an input.
+    pub fn keeps_activation(self) -> bool {
+        matches!(self, WaitKind::Lock | WaitKind::Disk | WaitKind::Stall)
+    }
+}
+
 #[derive(Clone, Debug, Default)]
 pub struct Wait {
     pub id: usize,

@@ -3,7 +3,7 @@
 
 use super::calls::{end_of_handler, end_of_iteration, handlers, is_condition, result_sender};
 use super::piece::{Evidence, RESULT_WIDTH, for_input, method_call};
-use super::positions::{end_of, step, step_at, steps_of};
+use super::positions::{step, step_at, steps_of};
 use crate::describe::seconds;
 use crate::event::{Direction, EventKind};
 use crate::execution::{Activation, MethodCall, Wait, WaitKind};
@@ -105,11 +105,7 @@ pub(super) fn late_reply(trace: &Trace, input: usize) -> Option<Evidence> {
     }
     let start = execution.waits_of(Some(receipt.id)).last().filter(|wait| wait.kind == WaitKind::Start)?;
     let parent = start.waker.as_ref()?.thread;
-    let is_next = |wait: &&Wait| {
-        wait.id > start.id
-            && wait.thread == parent
-            && !matches!(wait.kind, WaitKind::Lock | WaitKind::Disk | WaitKind::Stall)
-    };
+    let is_next = |wait: &&Wait| wait.id > start.id && wait.thread == parent && !wait.kind.keeps_activation();
     let wait = execution.waits.iter().find(is_next)?;
     let until = wait.until.filter(|&until| until < event.at)?;
     if !wait.has_timed_out || !matches!(wait.kind, WaitKind::Message | WaitKind::Select) {
@@ -127,7 +123,6 @@ pub(super) fn late_reply(trace: &Trace, input: usize) -> Option<Evidence> {
     let line = wait.line.as_deref()?;
     let is_resumed = |one: &Activation| one.thread == parent && one.at == until;
     let key = step_at(trace, line, is_resumed);
-    let end =
-        key.and_then(|key| end_of_iteration(trace, key.activation).or_else(|| end_of(trace, key.activation)));
+    let end = key.and_then(|key| end_of_iteration(trace, key.activation));
     Some(Evidence { end: end.max(key), ..Evidence::at_line(title, line, key) })
 }

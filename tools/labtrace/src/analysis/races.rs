@@ -7,6 +7,7 @@ use super::piece::Evidence;
 use super::positions::{Position, end_of, includes, steps_of};
 use super::question::Question;
 use super::threads::{span, thread_name};
+use crate::describe::seconds;
 use crate::event::EventKind;
 use crate::execution::{Activation, Wait, WaitKind};
 use crate::meaning::Subject;
@@ -27,23 +28,28 @@ pub(super) fn race(trace: &Trace, question: Question<'_>, output: Position) -> O
         let waits =
             execution.waits[execution.waits.partition_point(|wait| wait.since < activation.at)..].iter();
         let own = waits.filter(|wait| wait.thread == activation.thread && wait.kind != WaitKind::Start);
-        let own =
-            own.take_while(|wait| matches!(wait.kind, WaitKind::Lock | WaitKind::Disk | WaitKind::Stall));
-        let stalls = Vec::from_iter(own.filter(|wait| wait.kind == WaitKind::Stall));
-        stalls.into_iter().rev().find_map(|stall| {
-            let until = stall.until.filter(|&until| until <= question.moment.at)?;
+        let own = own.take_while(|wait| wait.kind.keeps_activation());
+        let mut stalls = Vec::new();
+        for stall in own.filter(|wait| wait.kind == WaitKind::Stall) {
+            let until = stall.until.filter(|&until| until <= question.moment.at);
             let position = resumption(trace, activation, stall)
-                .filter(|at| at.activation != output.activation || at.step <= output.step)?;
-            let remark = format!(
-                "stalled for {}; meanwhile {}",
-                span(until - stall.since),
-                changes(trace, question, stall)?
-            );
-            let title = format!("in which {} stalled without the lock", thread_name(trace, stall.thread));
-            let end =
-                if activation.id == output.activation { Some(output) } else { end_of(trace, activation.id) };
-            Some(Evidence { stall: Some(remark), end, ..Evidence::at(title, position) })
-        })
+                .filter(|at| at.activation != output.activation || at.step <= output.step);
+            if let (Some(until), Some(position)) = (until, position)
+                && let Some(changes) = changes(trace, question, stall)
+            {
+                let remark = format!("stalled for {}; meanwhile {changes}", span(until - stall.since));
+                stalls.push((stall, position, remark));
+            }
+        }
+        let (stall, position, remark) = stalls.pop()?;
+        let mut title = format!("in which {} stalled without the lock", thread_name(trace, stall.thread));
+        // The trace does not say which of several stalls did the harm.
+        for (earlier, _, remark) in &stalls {
+            title += &format!("; at {}, it had also {remark}", seconds(earlier.since));
+        }
+        let end =
+            if activation.id == output.activation { Some(output) } else { end_of(trace, activation.id) };
+        Some(Evidence { stall: Some(remark), end, ..Evidence::at(title, position) })
     })
 }
 

@@ -50,7 +50,7 @@ pub(super) fn lost_wake_up(trace: &Trace, failed_at: Duration) -> Option<Section
 fn spurious_cause(trace: &Trace, index: usize) -> Option<&Wait> {
     let execution = &trace.execution;
     let waits = iter::successors(execution.wait(trace.origin(index).wait), |wait| match wait.kind {
-        WaitKind::Lock | WaitKind::Disk | WaitKind::Stall => execution.wait(wait.previous),
+        kind if kind.keeps_activation() => execution.wait(wait.previous),
         _ => execution.wait(wait.waker.as_ref()?.wait),
     });
     let last =

@@ -165,7 +165,7 @@ impl ExecutionRecorder {
             watching::WaitKind::Disk => WaitKind::Disk,
             watching::WaitKind::Stall => WaitKind::Stall,
         };
-        if !matches!(wait.kind, WaitKind::Lock | WaitKind::Disk | WaitKind::Stall) {
+        if !wait.kind.keeps_activation() {
             self.end_activation(thread);
         }
         if wait.line.is_some() {
