@@ -20,7 +20,7 @@ use super::piece::{Evidence, method_call};
 use super::positions::{Position, step, step_at, step_of_event, steps_of};
 use super::question::{Question, Symptom};
 use super::races::race;
-use super::threads::{Obstacle, exited_thread, obstacle, thread_name};
+use super::threads::{Obstacle, exited_thread, thread_name};
 use super::writes::{decrease, last_write};
 use crate::describe::seconds;
 use crate::event::{Direction, EventKind, Payload};
@@ -90,11 +90,11 @@ pub(super) fn direct(
     trace: &Trace,
     question: Question<'_>,
     nodes: &[usize],
+    waiting: Option<Obstacle<'_>>,
     event: Option<usize>,
     futile: &[usize],
 ) -> Vec<Evidence> {
     let (at, is_timeout) = (question.moment.at, question.symptom == Symptom::Timeout);
-    let waiting = is_timeout.then(|| obstacle(trace, question, nodes)).flatten();
     let is_blocked = !question.is_panic && matches!(waiting, Some(Obstacle::Blocking(_)));
     if let Some(line) = question.line.map(without_column).filter(|_| !is_blocked) {
         return named_line(trace, question, line);

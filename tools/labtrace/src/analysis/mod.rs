@@ -142,11 +142,17 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     // Raft's state has no bearing on a service's wrong result.
     let is_raft_relevant = !question.is_above_raft() || question.symptom == Symptom::Timeout;
     let tabulated = group.or((!trace.has_groups()).then_some(cluster)).filter(|_| is_raft_relevant);
+    let obstacle = match question.symptom {
+        Symptom::Timeout => threads::obstacle(trace, question, &nodes),
+        _ => None,
+    };
     let direct = || {
         let (event, futile) =
             (rejected_event(trace, question, &chain), stuck.as_ref().map_or(&[][..], |stuck| &stuck.futile));
-        longest_wait(trace, question, threads.as_ref())
-            .map_or_else(|| evidence::direct(trace, question, &nodes, event, futile), |wait| vec![wait])
+        longest_wait(trace, question, threads.as_ref()).map_or_else(
+            || evidence::direct(trace, question, &nodes, obstacle, event, futile),
+            |wait| vec![wait],
+        )
     };
     let evidence = evidence::choose(trace, question, nodes[0], || {
         service.map_or_else(direct, |service| service.evidence)
@@ -178,10 +184,8 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     let mut anomalies =
         anomalies::anomalies(trace, group.unwrap_or(cluster).nodes(), moment.at, !question.is_action);
     anomalies.extend(misuse);
-    let is_blocked = question.symptom == Symptom::Timeout
-        && matches!(threads::obstacle(trace, question, &nodes), Some(threads::Obstacle::Blocking(_)));
     Analysis {
-        is_blocked,
+        is_blocked: matches!(obstacle, Some(threads::Obstacle::Blocking(_))),
         anomalies,
         sections: setup::setup(trace, moment.at).into_iter().chain(tables).chain(notes).collect(),
         events,

@@ -70,16 +70,15 @@ fn waiting_since(trace: &Trace, wait: &Wait) -> Duration {
     }
 }
 
-/// True for the wait of a thread that handles a request.
-fn is_handler(trace: &Trace, wait: &Wait) -> bool {
-    let first = trace.execution.waits_of(Some(wait.id)).last();
-    first.is_some_and(|first| first.kind == WaitKind::Start && first.receipt.is_some())
+/// The first wait of the thread of `wait`, if that thread handles a request.
+fn start_of_handler<'a>(trace: &'a Trace, wait: &Wait) -> Option<&'a Wait> {
+    let first = trace.execution.waits_of(Some(wait.id)).last()?;
+    (first.kind == WaitKind::Start && first.receipt.is_some()).then_some(first)
 }
 
 /// Since when the thread of a wait has kept its caller waiting. A handler that polls has many short waits.
 pub(super) fn pending_since(trace: &Trace, wait: &Wait) -> Duration {
-    let first = trace.execution.waits_of(Some(wait.id)).last();
-    first.filter(|first| first.kind == WaitKind::Start && first.receipt.is_some()).unwrap_or(wait).since
+    start_of_handler(trace, wait).unwrap_or(wait).since
 }
 
 pub(super) fn span(length: Duration) -> String {
@@ -168,7 +167,8 @@ fn waits_on(trace: &Trace, question: Question<'_>, node: usize, open: &[&Wait], 
     let urgency = |wait: &Wait| urgency(trace, question, wait, memory);
     let mut groups: Vec<Vec<&Wait>> = by_line.into_values().collect();
     // A blocked call of the test goes before the requests that have queued up behind it, even at the same line.
-    let is_test_call = |wait: &Wait| urgency(wait) == Urgency::Stuck && !is_handler(trace, wait);
+    let is_test_call =
+        |wait: &Wait| urgency(wait) == Urgency::Stuck && start_of_handler(trace, wait).is_none();
     for waits in &mut groups {
         waits.sort_by_key(|wait| !is_test_call(wait));
     }
@@ -212,6 +212,7 @@ pub fn describe_idle(node: &str) -> String {
 }
 
 /// A wait that keeps the test waiting.
+#[derive(Clone, Copy)]
 pub(super) enum Obstacle<'a> {
     /// Its thread holds a lock that others need, or cannot send.
     Blocking(&'a Wait),

@@ -373,20 +373,13 @@ mod tests {
     /// The report for a seed of which only these runs fail, counted from 0.
     fn report_if_failing(failing: &'static [usize]) -> String {
         let runs = AtomicUsize::new(0);
-        let scenario = Scenario {
-            servers: Servers::Always(0),
-            style: Style::Script,
-            scope: Scope::Disk,
-            decoder: &Decoder::NONE,
-            missing: None,
-            body: Arc::new(move |_| {
-                let run = runs.fetch_add(1, Ordering::Relaxed);
-                if failing.contains(&run) {
-                    // Unlike `panic!`, this bypasses the process-wide hook that `kit_panics` tests.
-                    std::panic::resume_unwind(Box::new(format!("run-{run}")));
-                }
-            }),
-        };
+        let scenario = Scenario::script(0, move |_| {
+            let run = runs.fetch_add(1, Ordering::Relaxed);
+            if failing.contains(&run) {
+                // Unlike `panic!`, this bypasses the process-wide hook that `kit_panics` tests.
+                std::panic::resume_unwind(Box::new(format!("run-{run}")));
+            }
+        });
         let catalog = Catalog::load().unwrap();
         let run = RunSpec::new(&catalog.tests[0], &scenario);
         let diagnoser = Diagnoser { run, replay_suffix: "", traces: Traces::None, before_watching: None };

@@ -26,6 +26,20 @@ pub struct Scenario {
     pub body: Arc<dyn Fn(&Context) + Send + Sync>,
 }
 
+#[cfg(test)]
+impl Scenario {
+    pub(crate) fn script(servers: usize, body: impl Fn(&Context) + Send + Sync + 'static) -> Scenario {
+        Scenario {
+            servers: Servers::Always(servers),
+            style: Style::Script,
+            scope: Scope::Disk,
+            decoder: &Decoder::NONE,
+            missing: None,
+            body: Arc::new(body),
+        }
+    }
+}
+
 /// The kinds of test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Style {

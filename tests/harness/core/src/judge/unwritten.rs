@@ -121,21 +121,14 @@ mod tests {
 
     /// The violation of a script that calls `call` on S0, waits, and then fails with `rule`.
     fn verdict(rule: Rule, call: fn()) -> Violation {
-        let scenario = Scenario {
-            servers: Servers::Always(1),
-            style: Style::Script,
-            scope: Scope::Disk,
-            decoder: &Decoder::NONE,
-            missing: None,
-            body: Arc::new(move |context| {
-                let world = context.world();
-                context.nodes().add_to(world);
-                world.start(node_of(0), LONG, Handlers::new).expect("it starts immediately");
-                world.spawn_on(node_of(0), "get_state", call);
-                thread::sleep(LONG);
-                context.fail(rule, "progress", "nothing happened");
-            }),
-        };
+        let scenario = Scenario::script(1, move |context| {
+            let world = context.world();
+            context.nodes().add_to(world);
+            world.start(node_of(0), LONG, Handlers::new).expect("it starts immediately");
+            world.spawn_on(node_of(0), "get_state", call);
+            thread::sleep(LONG);
+            context.fail(rule, "progress", "nothing happened");
+        });
         run_seed(RunSpec::new(&Catalog::load().unwrap().tests[0], &scenario), 1).outcome.unwrap_err()
     }
 

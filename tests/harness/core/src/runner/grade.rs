@@ -37,20 +37,13 @@ mod tests {
 
     /// The report for a seed that sleeps for longer if it is recorded, and fails if `fails(is_recorded)`.
     fn report_if_recording_changes_the_run(traces: Traces, fails: fn(bool) -> bool) -> String {
-        let scenario = Scenario {
-            servers: Servers::Always(0),
-            style: Style::Script,
-            scope: Scope::Disk,
-            decoder: &Decoder::NONE,
-            missing: None,
-            body: Arc::new(move |context| {
-                let is_recorded = context.world().is_recording();
-                labrpc::thread::sleep(Duration::from_millis(if is_recorded { 2 } else { 1 }));
-                if fails(is_recorded) {
-                    context.fail(rule::ONE_VOTE, "one vote", "two votes");
-                }
-            }),
-        };
+        let scenario = Scenario::script(0, move |context| {
+            let is_recorded = context.world().is_recording();
+            labrpc::thread::sleep(Duration::from_millis(if is_recorded { 2 } else { 1 }));
+            if fails(is_recorded) {
+                context.fail(rule::ONE_VOTE, "one vote", "two votes");
+            }
+        });
         let catalog = Catalog::load().unwrap();
         let run = RunSpec::new(&catalog.tests[0], &scenario);
         let diagnoser = Diagnoser { run, replay_suffix: "", traces, before_watching: None };

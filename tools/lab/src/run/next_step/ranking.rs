@@ -60,16 +60,16 @@ pub(crate) fn choose<'a>(
 
 /// A test of the task to work on. That is `test`, unless it has only found a panic, which may be in any code that it runs.
 pub(crate) fn task_of<'a>(catalog: &'a Catalog, grades: &SavedGrades, test: &'a Test) -> &'a Test {
-    if relevance(catalog, grades, test) != Relevance::EarlyPanic {
-        if failure(grades, test).is_some_and(is_general) && owning_task(test) != due_task(test) {
-            let mut checkpoints = own_checkpoints(catalog, test.stage());
-            return checkpoints.find(|other| owning_task(other) == due_task(test)).unwrap_or(test);
-        }
-        return test;
+    if relevance(catalog, grades, test) == Relevance::EarlyPanic {
+        let open =
+            catalog.tests_of(test.stage()).filter(|other| other.is_checkpoint && grades.is_open(&other.id));
+        return open.min_by_key(|other| task_order(other)).unwrap_or(test);
     }
-    let open =
-        catalog.tests_of(test.stage()).filter(|other| other.is_checkpoint && grades.is_open(&other.id));
-    open.min_by_key(|other| task_order(other)).unwrap_or(test)
+    if failure(grades, test).is_some_and(is_general) && owning_task(test) != due_task(test) {
+        let mut checkpoints = own_checkpoints(catalog, test.stage());
+        return checkpoints.find(|other| owning_task(other) == due_task(test)).unwrap_or(test);
+    }
+    test
 }
 
 /// True if the hints of `test` are about the rule that it violated when it got this grade.
