@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::calls::Steps;
-use super::positions::{Position, includes, step, step_before, step_of_event, step_of_update};
+use super::positions::{Position, step, step_at, step_before, step_of_event, step_of_update};
 use super::threads::span;
 use crate::event::{Direction, EventKind, Message};
 use crate::execution::{Statement, WaitKind, function_at, split};
@@ -53,16 +53,15 @@ pub(super) fn of<'a>(trace: &'a Trace, steps: &Steps<'_>, end: Duration) -> Vec<
     });
     let timeouts = timeouts.take_while(|wait| wait.since >= steps[0].1.at).filter_map(|wait| {
         let (line, until) = (wait.line.as_deref()?, wait.until.filter(|&until| until <= end)?);
-        let before = &steps[..steps.partition_point(|(_, step)| step.at <= wait.since)];
-        let (at, _) = before.iter().rfind(|(_, step)| includes(trace, step.statement, line))?;
-        let is_own =
-            execution.activations.iter().rfind(|one| one.thread == wait.thread && one.at <= wait.since)?.id
-                == at.activation;
+        let activation =
+            execution.activations.iter().rfind(|one| one.thread == wait.thread && one.at <= wait.since)?;
+        // In a loop, this is a later iteration than the one with which the activation began.
+        let at = step_at(trace, line, |one| one.id == activation.id)?;
         // A timeout begins just before its wait.
         let length = span(until - wait.since + Duration::from_micros(1));
         // In a select, the time may also have been up for a ticker. The arm says which.
         let verb = if wait.kind == WaitKind::Select { "waited" } else { "timed out after" };
-        is_own.then(|| (*at, Effect::Other(format!("{verb} {length}"))))
+        Some((at, Effect::Other(format!("{verb} {length}"))))
     });
     effects.extend(timeouts);
     let known = trace.events.partition_point(|event| event.at <= end);

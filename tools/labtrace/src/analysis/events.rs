@@ -156,6 +156,7 @@ pub(super) fn action(trace: &Trace, index: usize) -> &'static str {
         EventKind::Sent(message) if message.way == Direction::Request => "sent at",
         EventKind::Saved(_) => "saved at",
         EventKind::Applied { .. } | EventKind::AppliedSnapshot(_) => "sent to the service at",
+        _ if trace.execution.result_senders.contains_key(&trace.sources[index].serial) => "result sent at",
         _ => "last used the state at",
     }
 }
