@@ -5,15 +5,16 @@
 //! is overlaid on a copy of the kit (`labworktree`), and `roster/` reads class lists and gradebooks.
 
 mod bugs;
+mod chapters;
+mod class;
 mod commands;
 mod folder;
 mod journal;
 mod mutants;
 mod pool;
 mod profile;
-mod roster;
+mod release;
 mod stderr;
-mod submissions;
 mod zip;
 
 use std::process::ExitCode;

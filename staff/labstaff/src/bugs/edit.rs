@@ -95,7 +95,7 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::submissions::Shard;
+    use crate::class::results_folder::plan::Shard;
 
     #[test]
     fn every_patch_of_the_kit_applies() {

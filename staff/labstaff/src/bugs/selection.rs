@@ -11,8 +11,8 @@ use super::collection::{Bug, Collection, Malformed};
 use super::patch::{Patch, patches_in};
 use super::steps::{self, STEPS};
 use super::variants::{Source, Variant};
+use crate::class::results_folder::plan::Shard;
 use crate::folder::name_of;
-use crate::submissions::Shard;
 
 /// An item to be graded.
 #[derive(Debug)]

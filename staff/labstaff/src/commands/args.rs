@@ -12,16 +12,16 @@ use lablauncher::WhichCode;
 
 use super::bugs::{self, BugsArguments};
 use super::code_args::WhichRun;
-use super::collect::{self, CollectArguments};
 use super::coverage::{self, CoverageArguments};
-use super::export::{self, ExportArguments};
-use super::grade::{self, GradeArguments};
 use super::groups::STAFF_GROUPS;
-use super::interview::SheetArguments;
 use super::refresh::{self, RefreshArguments};
-use super::release::{self, ReleaseArguments};
-use super::similar::{self, SimilarArguments};
 use super::sweep::{self, SweepArguments};
+use crate::class::commands::collect::{self, CollectArguments};
+use crate::class::commands::grade::{self, GradeArguments};
+use crate::class::commands::interview::SheetArguments;
+use crate::class::commands::similar::{self, SimilarArguments};
+use crate::class::exports::{self, ExportArguments};
+use crate::release::{self, ReleaseArguments};
 
 /// The command to run.
 pub(crate) enum Invocation {
@@ -140,7 +140,7 @@ pub(crate) enum StaffCommand {
     #[command(long_about = collect::HELP)]
     Collect(CollectArguments),
     /// Print results in the format of Gradescope, PrairieLearn, Classroom 50, Canvas, JUnit or a spreadsheet.
-    #[command(long_about = export::HELP)]
+    #[command(long_about = exports::HELP)]
     Export(ExportArguments),
     /// Prepare a class's submissions for a plagiarism detector.
     #[command(long_about = similar::HELP)]
@@ -165,7 +165,7 @@ pub(crate) enum StaffCommand {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::submissions::grader::Layer;
+    use crate::class::verdicts::grader::Layer;
 
     #[test]
     fn every_help_screen_fits_80_columns() {

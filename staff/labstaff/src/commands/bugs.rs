@@ -11,8 +11,8 @@ use lab::os::output::check_folder;
 use labgrading::Catalog;
 
 use crate::bugs::{self, Habit, Options, Selection};
+use crate::class::results_folder::plan::Shard;
 use crate::mutants;
-use crate::submissions::Shard;
 
 /// The text of `cargo lab bugs --help`.
 pub(crate) const HELP: &str = "\

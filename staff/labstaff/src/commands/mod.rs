@@ -3,20 +3,12 @@
 pub(crate) mod args;
 mod bugs;
 mod code_args;
-mod collect;
 mod coverage;
-mod export;
-mod grade;
 mod groups;
-mod interview;
-#[cfg(test)]
-mod path_options;
 mod refresh;
-mod release;
-mod similar;
-mod sweep;
+pub(crate) mod sweep;
 #[cfg(test)]
-mod whole_classes;
+mod tests;
 
 use lab::build::scenario::Subject;
 use lab::build::{self, Binaries};
@@ -31,7 +23,10 @@ use labworktree::WorkTree;
 
 use self::args::{Invocation, StaffCommand};
 use self::code_args::WhichRun;
-use crate::submissions;
+use crate::class::commands::{collect, grade, interview, similar};
+use crate::class::exports;
+use crate::class::verdicts::rebuild;
+use crate::release;
 
 /// Runs a command, and returns the exit code.
 pub(crate) fn run(asked: &Invocation) -> Result<u8, Error> {
@@ -131,7 +126,7 @@ fn staff(catalog: &Catalog, kit: &Kit, command: &StaffCommand) -> Result<u8, Err
         StaffCommand::Sweep(arguments) => {
             Ok(if sweep::sweep(catalog, kit, arguments)? { PASSED } else { FAILED })
         }
-        StaffCommand::Export(arguments) => export::run(arguments).map(|()| PASSED),
+        StaffCommand::Export(arguments) => exports::run(arguments).map(|()| PASSED),
         StaffCommand::Release(arguments) => release::run(catalog, kit, arguments).map(|()| PASSED),
         StaffCommand::Bugs(arguments) => {
             Ok(if bugs::run(catalog, kit, arguments)? { PASSED } else { FAILED })
@@ -180,7 +175,7 @@ fn build_one(catalog: &Catalog, kit: &Kit, test: &Test, which: &WhichRun) -> Res
     }
     code::check(which.code(), test)?;
     if let Some(place) = &which.submission {
-        return submissions::build(catalog, kit, vec![test], which.code(), place);
+        return rebuild::build(catalog, kit, vec![test], which.code(), place);
     }
     build::stages(catalog, kit, &[test], which.code(), None)
 }

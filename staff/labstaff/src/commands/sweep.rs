@@ -21,9 +21,9 @@ use labworktree::read_kit;
 use serde::{Deserialize, Serialize};
 
 use crate::bugs;
+use crate::class::results_folder::plan::Shard;
 use crate::journal::Journal;
 use crate::profile::Profile;
-use crate::submissions::Shard;
 
 /// The text of `cargo lab sweep --help`.
 pub(crate) const HELP: &str = "\

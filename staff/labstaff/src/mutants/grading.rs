@@ -22,8 +22,8 @@ use super::reference::mutate;
 use super::survivors::{REASONS, Survivors};
 use super::table;
 use super::verdict::Verdict;
+use crate::class::results_folder::plan::Shard;
 use crate::pool;
-use crate::submissions::Shard;
 
 /// The seeds for each round. Most mutants fail on the first seed, which is cheap to run.
 const ROUNDS: [SeedRange; 3] =

@@ -95,8 +95,8 @@ fn has_words(line: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::hunk::apply;
     use super::*;
+    use crate::bugs::patch::hunk::apply;
 
     const SOURCE: &str =
         "use a;\n\nfn one() {\n    save();\n    send();\n    save();\n}\n\nfn two() {\n    save();\n}\n";

@@ -4,7 +4,7 @@ use lab::Error;
 use lab::kit::Kit;
 use labgrading::{Catalog, Hints, Stage, Test};
 
-use crate::submissions::hidden_tests::released_text;
+use crate::class::verdicts::hidden_tests::released_text;
 
 pub(super) const HINTS: &str = "handouts/hints.toml";
 pub(super) const CHINESE_HINTS: &str = "handouts/zh/hints.toml";
@@ -102,7 +102,7 @@ impl Labels {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::submissions::samples::{kit, write};
+    use crate::class::tests::samples::{kit, write};
 
     #[test]
     fn a_hidden_hint_is_left_out_and_an_untranslated_one_is_in_english() {

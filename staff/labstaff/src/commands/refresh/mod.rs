@@ -9,9 +9,7 @@
 
 mod help;
 mod hints;
-mod markdown;
 mod recordings;
-mod regions;
 mod sources;
 mod student;
 mod translation;
@@ -26,13 +24,12 @@ use lab::terminal::{interrupt, put};
 use labgrading::Catalog;
 
 use self::recordings::Recording;
-use self::regions::CHAPTERS;
 use self::sources::{OUTPUT, Sources};
 use self::student::Student;
 use self::translation::Translation;
-pub(super) use self::translation::is_translated;
+use crate::chapters::regions::{self, CHAPTERS};
+use crate::class::verdicts::hidden_tests::released_catalog;
 use crate::folder::{entries, name_of};
-use crate::submissions::hidden_tests::released_catalog;
 
 /// The text of `cargo lab refresh --help`.
 pub(super) const HELP: &str = "\

@@ -12,8 +12,8 @@ use labworktree::{below, readable};
 use super::hints::HintPages;
 use super::recordings;
 use super::student::Student;
+use crate::class::verdicts::hidden_tests::released_text;
 use crate::stderr::{folded, say};
-use crate::submissions::hidden_tests::released_text;
 
 /// The model solution, relative to the reference. A chapter counts only its required stages.
 const MODEL: &str = "../answers";

@@ -15,7 +15,7 @@ use labgrading::{Catalog, Stage};
 use labworktree::{Overlay, WorkTree};
 
 use crate::bugs;
-use crate::submissions::reference::as_students;
+use crate::class::verdicts::reference::as_students;
 
 /// The work of a student who has not started yet.
 pub(super) const SKELETON: &str = "skeleton";

@@ -12,15 +12,13 @@ use std::io::ErrorKind;
 use lab::Error;
 use lab::kit::Kit;
 use lab::os::disk;
-use labgrading::{Catalog, bytes_hash};
+use labgrading::Catalog;
 
 use super::hints::{CHINESE_HINTS, HINTS, HintPages};
-use super::markdown::{Block, blocks};
-use super::regions::{self, CHAPTERS};
+use crate::chapters::markdown::{Block, blocks};
+use crate::chapters::regions::{self, CHAPTERS};
+use crate::chapters::translations::{STAMP, stamp};
 use crate::stderr::say;
-
-/// The text before the hash in the last line of a Chinese file.
-const STAMP: &str = "translated from ";
 
 /// The number of characters quoted to identify a paragraph in a message.
 const BEGINNING: usize = 50;
@@ -111,14 +109,6 @@ impl<'a> Translation<'a> {
     }
 }
 
-/// True if the Chinese version of a page, such as `tour.md`, was translated from its current text.
-pub(in crate::commands) fn is_translated(kit: &Kit, page: &str) -> bool {
-    let [english, chinese] = ["", "zh"].map(|folder| {
-        fs::read_to_string(kit.root().join(CHAPTERS).join(folder).join(page)).unwrap_or_default()
-    });
-    chinese.trim_end().ends_with(&stamp(page, &blocks(&english)))
-}
-
 /// Translates generated text into Chinese. Only limits contain words that need translating.
 fn in_chinese(what: &str, text: &str) -> String {
     if what.starts_with("limit ") {
@@ -164,14 +154,6 @@ fn misfit(english_file: &str, english: &[Block], chinese_file: &str, chinese: &[
     }
     let (count, other) = (english.len(), chinese.len());
     (count != other).then(|| format!("{english_file} has {count} paragraphs, {chinese_file} {other}"))
-}
-
-/// A comment with the hash of a file's prose. Generated text and line breaks do not affect it.
-fn stamp(file: &str, blocks: &[Block]) -> String {
-    let words =
-        blocks.iter().filter(|block| block.is_in_words()).flat_map(|block| block.text.split_whitespace());
-    let hash = bytes_hash(Vec::from_iter(words).join(" ").as_bytes());
-    if file.ends_with(".md") { format!("<!-- {STAMP}{hash} -->") } else { format!("# {STAMP}{hash}") }
 }
 
 fn without_stamp(text: &str) -> &str {

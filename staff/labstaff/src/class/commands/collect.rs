@@ -1,0 +1,191 @@
+//! `cargo lab collect`: combines the results of all shards, and corrects their points.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use lab::Error;
+use lab::kit::Kit;
+use labgrading::{Catalog, Policy};
+use laboutput::internal::quoted;
+
+use crate::class::decisions::adjustments::Adjustments;
+use crate::class::decisions::late_days::LateDays;
+use crate::class::decisions::policy_note;
+use crate::class::decisions::weights::{WeightArgument, describe_effect};
+use crate::class::overview::Book;
+use crate::class::results_folder::lock::Lock;
+use crate::class::results_folder::plan::Plan;
+use crate::class::results_folder::{changes, decisions_file, ownership, results, summary_file};
+use crate::class::scores::report::Report;
+use crate::class::scores::scoring::grade_all;
+use crate::commands::sweep;
+use crate::stderr::{folded, near, say, shortened};
+
+/// The text of `cargo lab collect --help`.
+pub(crate) const HELP: &str = "\
+Correct the grades of a class, or combine its shards.
+
+`cargo lab grade DIR --shard 3/16 --out OUT` grades the third of sixteen shards. Once all shards are done, this command \
+writes grades.json into OUT and prints the table, just as a single run would. If results are missing, it lists them \
+with their shards, and writes nothing. A result for other files, options or kits than those of the latest run counts as \
+missing. Rerun those shards: submissions that already have results are skipped.
+
+Three options change points without regrading, in this order: --weight, --metadata and --adjustments. No verdict \
+changes. Each is stored in class-decisions.json, with the late policy, and no shard replaces it. For example, this waives a \
+test, which lowers everyone's maximum, and so can lower the grade of those who passed it:
+  cargo lab collect OUT --weight 2b::backup=0
+
+For a sweep (`cargo lab sweep`), it prints the seeds that failed.
+
+If each machine has its own OUT, give all of them the same --secret, and copy the files into one folder first. It \
+warns if the submissions ran on different hidden seeds.
+
+Exit codes: 0 complete; 1 some seeds of a sweep failed; 2 usage error; 3 results are missing, or the kit itself failed.";
+
+#[derive(Args, Debug)]
+pub(crate) struct CollectArguments {
+    /// The folder with the results.
+    #[arg(value_name = "OUT")]
+    out: PathBuf,
+    /// The table of late days and attempts, as for `cargo lab grade`. It replaces any table that the shards used.
+    #[arg(long, value_name = "FILE")]
+    metadata: Option<PathBuf>,
+    /// Change the points of a test: 0 waives it, `full` gives everyone its points, and `default` undoes the change.
+    /// Repeat it for more tests.
+    #[arg(long = "weight", value_name = "ID=POINTS")]
+    weights: Vec<WeightArgument>,
+    /// A CSV file with the columns name, adjustment (whole points, such as 3 or -2) and reason. Students see their
+    /// reasons. It replaces the stored table, so a file with only the titles removes all adjustments.
+    #[arg(long, value_name = "FILE")]
+    adjustments: Option<PathBuf>,
+    /// Adopt the catalogue's penalties for late days and attempts. Otherwise, an assignment keeps those that it was first
+    /// graded with.
+    #[arg(long)]
+    update_policy: bool,
+    /// Print one JSON object, the content of grades.json, instead of the table.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Writes a summary of a results folder, provided it is complete. Returns false for a sweep with failing seeds.
+pub(crate) fn run(catalog: &Catalog, arguments: &CollectArguments) -> Result<bool, Error> {
+    let out = &arguments.out;
+    lab::os::output::check_folder(out)?;
+    if Plan::read(out)?.is_none() {
+        return sweep::collect(out)?.ok_or_else(|| no_results(arguments));
+    }
+    let (plan, reports) = combine(catalog, arguments)?;
+    results::print(catalog, out, &reports, &plan, arguments.json).map(|()| true)
+}
+
+fn no_results(arguments: &CollectArguments) -> Error {
+    let out = arguments.out.display();
+    Error::Usage(format!("there are no results of `cargo lab grade` or `cargo lab sweep` in '{out}'"))
+}
+
+/// Records the new decisions, and writes the summary. Nothing is written unless every grade can be computed.
+pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result<(Plan, Vec<Report>), Error> {
+    let CollectArguments { out, metadata, weights, adjustments, .. } = arguments;
+    let lock = Lock::for_writing(out)?;
+    if !lock.is_held() {
+        say("warning: this folder cannot be locked, so run no other command on it now");
+    }
+    let mut stored = Plan::read(out)?.ok_or_else(|| no_results(arguments))?;
+    if let Some(note) = decisions_file::apply(out, &mut stored)?
+        && metadata.is_none()
+    {
+        say(&note);
+    }
+    decisions_file::convert_released(out, &mut stored);
+    let unscored = results::read_all(out, &stored, |_, file| file.unscored())?;
+    ownership::check_inputs(out, &stored, metadata.iter().chain(adjustments).map(PathBuf::as_path))?;
+    let mut plan = decide(catalog, &stored, arguments, &unscored)?;
+    let reports = grade_all(&plan, &unscored)?;
+    let authors = plan.authors();
+    let summarized = summary_file::read(out).unwrap_or_default();
+    let mut notes = plan.decisions.late.removed_from(&stored.decisions.late, &authors);
+    notes.extend(changes::lost_corrections(&summarized, &stored));
+    if !arguments.update_policy {
+        notes.extend(other_policies(&plan, &unscored));
+    }
+    if adjustments.is_some() {
+        let old = &stored.decisions;
+        // A waiver in the same command may pay an appeal twice too. If the stored decisions give no grades, this
+        // command repairs them.
+        let mut before = grade_all(&stored, &unscored).unwrap_or_else(|_| reports.clone());
+        // An adjustment may also make up for a penalty that this command adds.
+        for (old, new) in before.iter_mut().zip(&reports) {
+            old.percent_off = old.percent_off.max(new.percent_off);
+        }
+        let new = &mut plan.decisions;
+        new.adjusted_work =
+            old.adjusted_work.for_table(&old.adjustments, &new.adjustments, &authors, &before);
+        notes.extend(new.adjustments.changes(&old.adjustments, &authors).iter().map(|line| folded(line)));
+    }
+    notes.extend(policy_note(plan.decisions.policy, catalog.policy, &quoted(near(out))));
+    for line in notes {
+        say(&line);
+    }
+    let kit = Kit::find().ok();
+    let book = Book::open(catalog, kit.as_ref().map(Kit::root));
+    results::conclude(&ownership::open(out)?, &mut plan, &summarized, &book, &reports)?;
+    if !weights.is_empty() {
+        // The new tables apply to both sides of the comparison, so that it shows only the effect of the weights.
+        let mut unweighted = plan.clone();
+        unweighted.decisions.weights = stored.decisions.weights;
+        if let Ok(before) = grade_all(&unweighted, &unscored) {
+            say(&describe_effect(&before, &reports));
+        }
+    }
+    Ok((plan, reports))
+}
+
+/// A note if some results were graded under another policy than the plan's, as by a shard with another catalogue.
+fn other_policies(plan: &Plan, reports: &[Report]) -> Option<String> {
+    let policy = plan.decisions.policy?;
+    let differs =
+        |report: &&Report| report.policy.is_some_and(|own| Policy { credit: policy.credit, ..own } != policy);
+    let names: Vec<&String> = reports.iter().filter(differs).map(|report| &report.name).collect();
+    names.first()?;
+    Some(folded(&format!(
+        "note: the results of {} had another late policy. All now get the one in class-decisions.json, with {} % for a late \
+         day. To replace it, edit the catalogue, and pass --update-policy.",
+        shortened(&names),
+        policy.percent_per_late_day
+    )))
+}
+
+/// The `stored` plan, with the decisions that the options make.
+fn decide(
+    catalog: &Catalog,
+    stored: &Plan,
+    arguments: &CollectArguments,
+    unscored: &[Report],
+) -> Result<Plan, Error> {
+    let authors = stored.authors();
+    let mut decisions = stored.decisions.clone();
+    decisions.weights.set(&arguments.weights, catalog, unscored)?;
+    if let Some(table) = &arguments.metadata {
+        decisions.late = LateDays::given(table, &authors)?;
+    }
+    if let Some(table) = &arguments.adjustments {
+        decisions.adjustments = Adjustments::read(table, &authors, unscored)?;
+    }
+    // The oldest folders may have penalties, but no table from which to compute them.
+    let knows_late_days = arguments.metadata.is_some() || stored.assignment.is_some();
+    if arguments.update_policy {
+        if !knows_late_days
+            && decisions.late.is_empty()
+            && unscored.iter().any(|report| report.percent_off > 0)
+        {
+            return Err(Error::Usage(folded(
+                "an older release did not record this folder's late days, so --update-policy needs --metadata too; \
+                 nothing was changed",
+            )));
+        }
+        decisions.policy = Some(catalog.policy);
+    } else if knows_late_days {
+        decisions.policy.get_or_insert(catalog.policy);
+    }
+    Ok(Plan { decisions, ..stored.clone() })
+}

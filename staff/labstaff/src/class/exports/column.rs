@@ -1,0 +1,168 @@
+//! Finds an assignment's column in a gradebook, and the points that it is worth.
+//!
+//! | system | title | maximum |
+//! |---|---|---|
+//! | Canvas | `Lab 2 (4711)`; a title without an ID is a column of notes | the row `Points Possible` |
+//! | Moodle's grading worksheet | `Grade` | the column `Maximum Grade` |
+//! | Moodle's gradebook | `Assignment: Lab 2 (Real)` | not exported |
+//! | Blackboard | `Lab 2 [Total Pts: 100 Score]`, then an ID | in the title |
+//! | Brightspace | `Lab 2 Points Grade <Numeric MaxPoints:100>` | in the title |
+
+use crate::class::roster::csv::heading;
+use crate::class::roster::names::{is_number, plain};
+
+/// The titles of the grade and of its maximum in Moodle's grading worksheet, in English and German.
+const WORKSHEET: [(&str, &str); 2] = [("grade", "maximum grade"), ("bewertung", "bestwertung")];
+
+/// The column to fill in.
+#[derive(Debug)]
+pub(super) struct Column {
+    /// The index of the row with the titles.
+    pub(super) heading: usize,
+    pub(super) place: usize,
+    /// The maximum as the gradebook states it.
+    stated: Option<String>,
+}
+
+impl Column {
+    /// Finds the column with this full or short title. A column with a maximum is preferred to one without.
+    pub(super) fn find(rows: &[Vec<String>], title: &str) -> Result<Column, String> {
+        let wanted = plain(title);
+        let is_meant = |cell: &String| plain(cell) == wanted || short_title(&plain(cell)) == Some(&wanted);
+        let heading = heading(rows, |row| row.iter().any(is_meant))
+            .ok_or_else(|| format!("there is no column called '{title}'"))?;
+        let places = (0..rows[heading].len()).filter(|&place| is_meant(&rows[heading][place]));
+        let column = |place| Column { heading, place, stated: stated_maximum(&rows[heading..], place) };
+        let mut columns: Vec<Column> = places.map(column).collect();
+        if columns.iter().any(|column| column.stated.is_some()) {
+            columns.retain(|column| column.stated.is_some());
+        }
+        if columns.len() > 1 {
+            let titles: Vec<&str> = columns.iter().map(|column| column.title(rows)).collect();
+            let (count, titles) = (titles.len(), titles.join(", "));
+            return Err(format!("'{title}' matches {count} columns: {titles}; give the full title of one"));
+        }
+        Ok(columns.remove(0))
+    }
+
+    pub(super) fn title<'a>(&self, rows: &'a [Vec<String>]) -> &'a str {
+        rows[self.heading][self.place].trim()
+    }
+
+    /// The points that the column is worth, or the reason why they are unknown.
+    pub(super) fn maximum(&self) -> Result<f64, String> {
+        let stated = self.stated.as_deref().ok_or("the gradebook does not state its maximum")?;
+        let maximum = number(stated).filter(|maximum| *maximum > 0.0);
+        maximum.ok_or_else(|| format!("its maximum, '{stated}', is not clearly a positive number of points"))
+    }
+}
+
+/// A normalized title without what the course system has added to it.
+fn short_title(title: &str) -> Option<&str> {
+    let moodle = || title.strip_prefix("assignment: ")?.strip_suffix(" (real)");
+    let canvas = || title.strip_suffix(')')?.rsplit_once(" (").filter(|(_, id)| is_number(id));
+    let others = title.split_once(" [total pts:").or_else(|| title.split_once(" points grade"));
+    others.or_else(canvas).map(|(short, _)| short).or_else(moodle)
+}
+
+/// The text that states a column's maximum. `rows` starts with the titles.
+fn stated_maximum(rows: &[Vec<String>], place: usize) -> Option<String> {
+    let title = plain(&rows[0][place]);
+    let cell = |row: &Vec<String>, place: usize| row.get(place).map(|cell| cell.trim().to_owned());
+    let stated = if let Some((_, rest)) = title.split_once("[total pts:") {
+        // Any display other than `Score`, such as `Percentage`, stays in the text and makes it unreadable.
+        rest.split(']').next().map(|total| total.trim_end_matches("score").trim().to_owned())
+    } else if let Some((_, rest)) = title.split_once("maxpoints:") {
+        rest.trim_start().split([' ', '>']).next().map(str::to_owned)
+    } else if let Some(row) = rows.iter().find(|row| is_points_possible(row)) {
+        cell(row, place)
+    } else {
+        let (_, wanted) = WORKSHEET.iter().find(|(grade, _)| *grade == title)?;
+        let maximum = rows[0].iter().position(|title| plain(title) == *wanted)?;
+        let mut cells: Vec<String> = rows[1..].iter().filter_map(|row| cell(row, maximum)).collect();
+        cells.retain(|cell| !cell.is_empty());
+        cells.dedup_by_key(|cell| number(cell).ok_or_else(|| cell.clone()));
+        Some(cells.join(" or "))
+    };
+    stated.filter(|stated| !stated.is_empty())
+}
+
+/// True for Canvas's row of maximums.
+pub(super) fn is_points_possible(row: &[String]) -> bool {
+    row.iter().any(|cell| plain(cell) == "points possible")
+}
+
+/// True if a cell holds a number, even one whose value is ambiguous.
+pub(super) fn is_numeric(cell: &str) -> bool {
+    is_number(&cell.trim().trim_start_matches('-').replace(['.', ','], ""))
+}
+
+/// Parses a number with either decimal mark and any grouping of digits. `None` if it is ambiguous, as `1,000` is.
+pub(super) fn number(cell: &str) -> Option<f64> {
+    let cell = cell.replace(|letter: char| letter.is_whitespace() || "'’".contains(letter), "");
+    let Some(last) = cell.rfind(['.', ',']) else { return cell.parse().ok().filter(|_| is_number(&cell)) };
+    let (whole, mark, fraction) = (&cell[..last], &cell[last..=last], &cell[last + 1..]);
+    let could_group = fraction.len() == 3 && (1..=3).contains(&whole.len()) && !whole.starts_with('0');
+    if could_group || whole.contains(mark) {
+        return None;
+    }
+    format!("{}.{fraction}", whole.replace(['.', ','], ""))
+        .parse()
+        .ok()
+        .filter(|number: &f64| number.is_finite())
+}
+
+/// True if the numbers in a table have a decimal comma.
+pub(super) fn has_decimal_comma(rows: &[Vec<String>]) -> bool {
+    let has_comma = |cell: &String| cell.rfind(',') > cell.rfind('.') && number(cell).is_some();
+    rows.iter().flatten().any(has_comma)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::class::roster::csv::Table;
+
+    fn find(text: &str, title: &str) -> Result<(usize, f64), String> {
+        let column = Column::find(&Table::parse(text.as_bytes())?.rows, title)?;
+        Ok((column.place, column.maximum()?))
+    }
+
+    #[test]
+    fn the_maximum_is_read_in_each_systems_format() {
+        let cases = [
+            ("Student,Raft (9)\n  Points Possible,\"1,200.00\"\n", "Raft", 1200.0),
+            ("Student;Raft (9)\n  Points Possible;1.200,50\n", "raft (9)", 1200.5),
+            ("Identifier,Grade,Maximum Grade\nParticipant 1,,20.00\nParticipant 2,,20\n", "Grade", 20.0),
+            ("Username,Raft [Total Pts: 12.5 Score] |88\n", "Raft", 12.5),
+            ("Username,Raft Points Grade <Numeric MaxPoints:30 Weight:5>\n", "Raft", 30.0),
+        ];
+        for (text, title, maximum) in cases {
+            assert_eq!(find(text, title), Ok((1, maximum)), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_maximum_that_is_missing_or_unclear_is_not_guessed() {
+        for text in [
+            "Email address,Assignment: Raft (Real)\n",
+            "Student,Raft\n",
+            "Student,Raft (9)\nPoints Possible,\"1,200\"\n",
+            "Student,Raft (9)\nPoints Possible,0.00\n",
+            "Student,Raft\nPoints Possible,(read only)\n",
+            "Username,Raft [Total Pts: 50 Percentage] |88\n",
+            "Username,Raft [Total Pts: up to 50 Score] |88\n",
+        ] {
+            assert!(find(text, "Raft").unwrap_err().contains("its maximum"), "{text}");
+        }
+    }
+
+    #[test]
+    fn the_assignment_is_preferred_to_notes_but_not_to_another_assignment() {
+        assert_eq!(find("Student,Raft,Raft (9)\nPoints Possible,,5\n", "Raft"), Ok((2, 5.0)));
+        let twice = "Student,Raft (8),Raft (9)\nPoints Possible,4,5\n";
+        assert!(find(twice, "Raft").unwrap_err().starts_with("'Raft' matches 2 columns: Raft (8), Raft (9)"));
+        assert_eq!(find(twice, "Raft (9)"), Ok((2, 5.0)));
+        assert_eq!(find(twice, "Paxos").unwrap_err(), "there is no column called 'Paxos'");
+    }
+}

@@ -1,0 +1,429 @@
+//! Fills in one column of a gradebook from Canvas, Moodle, Blackboard or Brightspace, ready to be imported again.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use lab::Error;
+
+use super::column::{Column, has_decimal_comma, is_numeric, is_points_possible, number};
+use super::input::Graded;
+use super::summary::{Summary, Topic};
+use crate::class::results_folder::plan::Plan;
+use crate::class::roster::authors::{Author, assign};
+use crate::class::roster::csv::Table;
+use crate::class::roster::matcher::Roster;
+use crate::class::roster::names::plain;
+use crate::class::roster::rows::others;
+use crate::class::roster::systems::moodle;
+use crate::stderr::folded;
+
+/// What course systems write into a cell that has no grade: Moodle a dash, and Blackboard a status.
+const EMPTY: [&str; 3] = ["", "-", "needs grading"];
+
+/// The aliases of the format `canvas`.
+pub(super) const OTHER_SYSTEMS: [&str; 3] = ["moodle", "blackboard", "brightspace"];
+
+/// The arguments that ask for a gradebook.
+fn formats() -> impl Iterator<Item = (&'static str, &'static str)> {
+    OTHER_SYSTEMS.into_iter().chain(["canvas"]).map(|name| ("format", name))
+}
+
+/// The gradebook, and the options for filling it in.
+#[derive(Args, Debug, Default)]
+pub(crate) struct GradebookArguments {
+    /// For a gradebook: the exported file.
+    #[arg(long, value_name = "FILE", required_if_eq_any(formats()))]
+    gradebook: Option<PathBuf>,
+    /// For a gradebook: the assignment's title.
+    #[arg(long, value_name = "TITLE", required_if_eq_any(formats()))]
+    column: Option<String>,
+    /// For a gradebook: the points that the column is worth, if the file does not say.
+    #[arg(long, value_name = "POINTS", value_parser = parse_maximum)]
+    out_of: Option<f64>,
+    /// Has no effect: points are always scaled to the column.
+    #[arg(long)]
+    pub(super) scale: bool,
+    /// For a gradebook: the column that the submissions are named after.
+    #[arg(long = "match", value_name = "TITLE")]
+    only: Option<String>,
+    /// For a gradebook: a CSV file with the columns submission and student, or a roster of Classroom 50 or GitHub Classroom.
+    #[arg(long, value_name = "FILE")]
+    names: Option<PathBuf>,
+}
+
+/// A gradebook with one column filled in.
+pub(super) struct Filled {
+    pub(super) table: Vec<u8>,
+    /// The points that the column is worth.
+    pub(super) maximum: f64,
+    /// The names of the students, by submission.
+    pub(super) students: BTreeMap<String, Vec<String>>,
+}
+
+fn parse_maximum(text: &str) -> Result<f64, String> {
+    number(text)
+        .filter(|points| *points > 0.0)
+        .ok_or_else(|| "expected a positive number, such as 100".into())
+}
+
+/// Fills in the gradebook with the points of `class`, and adds to the summary.
+///
+/// # Errors
+///
+/// If a file cannot be read, if the column is missing or ambiguous, or if its maximum is unknown.
+pub(super) fn filled(
+    arguments: &GradebookArguments,
+    mut plan: Plan,
+    class: &[Graded],
+    summary: &mut Summary,
+) -> Result<Filled, Error> {
+    let usage = |file: &Path, why: String| Error::Usage(folded(&format!("{}: {why}", file.display())));
+    // Even if only one submission is exported, its name must be unique in the whole class.
+    let names: BTreeSet<String> =
+        class.iter().map(|graded| graded.name.clone()).chain(plan.submissions).collect();
+    plan.submissions = names.into_iter().collect();
+    let mut authors = plan.authors();
+    if let Some(file) = &arguments.names {
+        let rows = Table::read(file)?.by_line();
+        let used = assign(&mut authors, &rows).map_err(|why| usage(file, why))?;
+        let unused = others(&file.display().to_string(), &rows, |row| used.contains(&row));
+        summary.extend(
+            Topic::Unused,
+            unused.iter().map(|row| format!("no submission gets its student from {row}")),
+        );
+    }
+    let file = arguments.gradebook.as_deref().unwrap_or(Path::new(""));
+    let table = Table::read(file)?;
+    summary.extend(Topic::Note, table.guess().map(|guess| format!("{}: {guess}", file.display())));
+    fill(table, arguments, &authors, class, summary).map_err(|why| usage(file, why))
+}
+
+fn fill(
+    mut table: Table,
+    arguments: &GradebookArguments,
+    authors: &[Author],
+    class: &[Graded],
+    summary: &mut Summary,
+) -> Result<Filled, String> {
+    let mut rows = table.by_line();
+    let column = Column::find(&rows, arguments.column.as_deref().unwrap_or_default())?;
+    let title = column.title(&rows);
+    let maximum = arguments.out_of.map_or_else(|| column.maximum(), Ok).map_err(|why| {
+        format!("cannot fill in '{title}': {why}. Say what the column is worth with --out-of POINTS")
+    })?;
+    if let Some(full) = class.iter().map(Graded::full_points).find(|full| f64::from(*full) != maximum) {
+        summary.add(
+            Topic::Note,
+            format!("'{title}' is worth {maximum} points and the tests {full}, so scores are scaled"),
+        );
+    }
+    let people = people_in(&rows, column.heading, arguments.only.as_deref())?;
+    let named: BTreeSet<usize> = people.rows().collect();
+    // Canvas has a row of posting policies between its titles and its maximums.
+    let last_heading = rows.iter().rposition(|row| is_points_possible(row)).unwrap_or(0).max(column.heading);
+    let is_accounted_for = |row| row <= last_heading || named.contains(&row);
+    summary.extend(Topic::Unused, others("the gradebook", &rows, is_accounted_for));
+    let mark = if has_decimal_comma(&rows) { "," } else { "." };
+    let (mut filled, mut students) = (0, BTreeMap::<_, Vec<_>>::new());
+    for (row, graded) in rows_of(&people, authors, class, summary) {
+        let Some(points) = graded.scaled(maximum) else { continue };
+        students.entry(graded.name.clone()).or_default().push(people.name(row).into());
+        if moodle::is_marked_late(&rows[column.heading], &rows[row]) {
+            summary.mark_late(&graded.name);
+        }
+        let cells = &mut rows[row];
+        cells.resize(cells.len().max(column.place + 1), String::new());
+        let (old, student) = (cells[column.place].trim(), people.show(row));
+        if !is_numeric(old) && !EMPTY.contains(&plain(old).as_str()) {
+            summary
+                .add(Topic::Skipped, format!("{student} keeps '{old}'; clear the cell to enter the points"));
+            continue;
+        }
+        let new = points.to_string().replace('.', mark);
+        if is_numeric(old) && number(old) != Some(points) {
+            summary.add(Topic::Replaced, format!("{student} had {old}, and now has {new}"));
+        }
+        if graded.is_scaled() {
+            let max_points = graded.max_points;
+            summary.add(
+                Topic::Note,
+                format!("{student} uses their own messages: scaled from a score out of {max_points}"),
+            );
+        }
+        cells[column.place] = new;
+        filled += 1;
+    }
+    let [skipped, replaced, unmatched] =
+        [Topic::Skipped, Topic::Replaced, Topic::Unmatched].map(|topic| summary.count(topic));
+    summary.totals =
+        format!("{filled} filled, {skipped} skipped, {replaced} replaced, {unmatched} unmatched");
+    table.replace_by_line(rows);
+    Ok(Filled { table: table.to_bytes(), maximum, students })
+}
+
+/// The students below the row of titles.
+fn people_in(rows: &[Vec<String>], heading: usize, only: Option<&str>) -> Result<Roster, String> {
+    let titles = &rows[heading];
+    let place = |only: &str| {
+        let place = titles.iter().position(|title| plain(title) == plain(only));
+        place.ok_or_else(|| format!("there is no column called '{only}'"))
+    };
+    let students = rows.iter().enumerate().skip(heading + 1).filter(|(_, row)| !is_points_possible(row));
+    let mut people = Roster::read(titles, students, only.map(place).transpose()?)
+        .ok_or("no column is known to identify students; name one with --match TITLE")?;
+    people.trusts_numbers = only.is_some();
+    Ok(people)
+}
+
+/// The submission whose points belong in each row. All other submissions are listed in the summary.
+fn rows_of<'a>(
+    people: &Roster,
+    authors: &[Author],
+    class: &'a [Graded],
+    summary: &mut Summary,
+) -> BTreeMap<usize, &'a Graded> {
+    let mut scored = BTreeMap::new();
+    // A skipped submission still counts as an attempt, because it may be the one to grade.
+    for graded in class.iter().filter(|graded| graded.status != "nothing-to-grade") {
+        if authors.iter().any(|author| author.submission == graded.name) {
+            scored.insert(&graded.name, graded);
+        } else if graded.score().is_some() {
+            summary.add(Topic::Skipped, format!("{} is left out by --names", graded.name));
+        }
+    }
+    let found = people.find(authors);
+    let missing = people.rows().filter(|row| !found.contains(&Ok(*row)));
+    summary.extend(
+        Topic::Missing,
+        missing.map(|row| format!("no submission was matched to {}", people.show(row))),
+    );
+    let mut rows: BTreeMap<usize, BTreeSet<&String>> = BTreeMap::new();
+    for (Author { submission, assigned, .. }, row) in
+        authors.iter().zip(found).filter(|(author, _)| scored.contains_key(&author.submission))
+    {
+        match row {
+            Ok(row) => rows.entry(row).or_default().extend([submission]),
+            Err(mismatch) => {
+                let shown = assigned
+                    .as_ref()
+                    .map_or(submission.clone(), |student| format!("{submission} ({student})"));
+                summary.add(Topic::Unmatched, people.explain(&shown, &mismatch));
+            }
+        }
+    }
+    for (row, attempts) in rows.iter().filter(|(_, attempts)| attempts.len() > 1) {
+        let describe =
+            |name| format!("{name} is one of {} submissions by {}", attempts.len(), people.show(*row));
+        summary.extend(Topic::Unmatched, attempts.iter().map(describe));
+    }
+    rows.retain(|_, attempts| attempts.len() == 1);
+    rows.into_iter().filter_map(|(row, attempts)| Some((row, scored[attempts.first()?]))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::class::exports::class::Class;
+    use crate::class::exports::input::graded;
+    use crate::class::results_folder::plan::Assignment;
+    use crate::class::roster::authors::authors;
+
+    const CANVAS: &str = "\
+Student,ID,SIS User ID,SIS Login ID,Section,Essay (1),Raft (9),Notes
+    Points Possible,,,,,10,5,
+\"Nagy, Eva\",31,0042,enagy,\"A, B\",9,,\"said \"\"hello\"\"\"
+\"Lee, Kim\",4,31,klee,A,8,,
+\"Kim, Lee\",33,44,lkim,A,7,,
+";
+
+    const WORKSHEET: &str = "\
+Identifier,Full name,Grade,Maximum Grade
+Participant 7,Eva Nagy,,5
+Participant 8,Eva Nagy,,5
+Participant 9,Kim Lee,,5
+";
+
+    fn column(title: &str) -> GradebookArguments {
+        GradebookArguments { column: Some(title.into()), ..GradebookArguments::default() }
+    }
+
+    /// Fills in a gradebook. Returns the students' cells, separated by `|`, and the summary.
+    fn entered(
+        text: &str,
+        arguments: &GradebookArguments,
+        class: &[Graded],
+        names: &str,
+    ) -> (String, String) {
+        let submissions: Vec<String> = class.iter().map(|graded| graded.name.clone()).collect();
+        let mut authors = authors(&submissions, &BTreeMap::new());
+        if !names.is_empty() {
+            assign(&mut authors, &Table::parse(names.as_bytes()).unwrap().rows).unwrap();
+        }
+        let plan = Plan { assignment: Some(Assignment::default()), ..Plan::default() };
+        let mut summary = Summary::of(&Class { plan, ..Class::default() }, Path::new(""), class);
+        let filled =
+            fill(Table::parse(text.as_bytes()).unwrap(), arguments, &authors, class, &mut summary).unwrap();
+        let rows = Table::parse(&filled.table).unwrap().rows;
+        let place = Column::find(&rows, arguments.column.as_deref().unwrap()).unwrap().place;
+        let cells: Vec<&str> =
+            rows[1..].iter().filter(|row| !is_points_possible(row)).map(|row| &*row[place]).collect();
+        (cells.join("|"), summary.to_string().replace("\n  ", " "))
+    }
+
+    /// Submissions that score 1, 2, 3 and so on, out of 5.
+    fn class(names: &[&str]) -> Vec<Graded> {
+        names.iter().zip(1..).map(|(name, points)| graded(name, points, 5, 0)).collect()
+    }
+
+    fn in_canvas(names: &[&str]) -> (String, String) {
+        entered(CANVAS, &column("Raft"), &class(names), "")
+    }
+
+    #[test]
+    fn one_column_is_filled_and_all_else_stays() {
+        let authors = authors(&["enagy".into()], &BTreeMap::new());
+        let mut summary = Summary::default();
+        let filled = fill(
+            Table::parse(CANVAS.as_bytes()).unwrap(),
+            &column("Raft"),
+            &authors,
+            &class(&["enagy"]),
+            &mut summary,
+        );
+        assert_eq!(String::from_utf8(filled.unwrap().table).unwrap(), CANVAS.replace(",9,,", ",9,1,"));
+        assert_eq!(summary.totals, "1 filled, 0 skipped, 0 replaced, 0 unmatched");
+    }
+
+    #[test]
+    fn a_number_in_a_longer_name_needs_the_name_or_a_named_column() {
+        let names = ["nágyeva_031_899", "kimlee_4_900", "pair_33_901"];
+        assert_eq!(in_canvas(&names).0, "1|2|");
+        let by = |title: &str, names: &[&str]| {
+            entered(
+                CANVAS,
+                &GradebookArguments { only: Some(title.into()), ..column("Raft") },
+                &class(names),
+                "",
+            )
+            .0
+        };
+        assert_eq!(by("ID", &["x_4_900", "pair_33_901"]), "|1|2");
+        assert_eq!(by("SIS User ID", &["nagyeva_31_900", "lab2-0044"]), "1||2");
+        for name in ["nagyeva_4_900", "pair_4_33_900"] {
+            assert_eq!(by("ID", &[name]), "||", "{name}");
+        }
+        let (cells, summary) = in_canvas(&["nagyeva_30_900"]);
+        assert_eq!(cells, "||");
+        assert!(
+            summary.contains("Nagy, Eva in line 3 has another ID") && summary.contains("--names"),
+            "{summary}"
+        );
+        let moodle = ["Eva Nagy_8_assignsubmission_file", "Participant_9_assignsubmission_file"];
+        assert_eq!(entered(WORKSHEET, &column("Grade"), &class(&moodle), "").0, "|1|2");
+    }
+
+    #[test]
+    fn a_groups_number_is_not_taken_for_a_students_id() {
+        assert_eq!(in_canvas(&["pair_4_33_900_code", "nagyeva_31_901_2"]).0, "2||");
+        let group = class(&["Pair A_9_assignsubmission_file"]);
+        assert_eq!(entered(WORKSHEET, &column("Grade"), &group, "").0, "||");
+    }
+
+    #[test]
+    fn a_name_counts_only_if_it_is_exact_and_unique() {
+        assert_eq!(in_canvas(&["42", "Kim Lee", "LKIM"]).0, "1|2|3");
+        assert_eq!(in_canvas(&["Nagy Eva", "Lee", "k.lee", "9"]).0, "||");
+        assert!(in_canvas(&["31"]).1.contains("31 could be Nagy, Eva in line 3 or Lee, Kim in line 4"));
+        let by_id = GradebookArguments { only: Some("sis user id".into()), ..column("Raft") };
+        assert_eq!(entered(CANVAS, &by_id, &class(&["31"]), "").0, "|1|");
+        assert_eq!(in_canvas(&["enagy", "Eva Nagy"]).0, "||");
+        assert_eq!(
+            in_canvas(&["1-5 - Eva Nagy - 2 Jan", "2-5 - Eva Nagy - 2 Jan", "3-5 - Kim Lee - 2 Jan"]).0,
+            "|3|"
+        );
+    }
+
+    #[test]
+    fn blank_lines_count_in_the_number_of_a_line() {
+        let (cells, summary) =
+            entered(&CANVAS.replace('\n', "\n\n"), &column("Raft"), &class(&["31", "LKIM"]), "");
+        assert_eq!(cells, "||2");
+        assert!(summary.contains("Nagy, Eva in line 5 or Lee, Kim in line 7"), "{summary}");
+    }
+
+    #[test]
+    fn a_row_of_names_is_used_only_if_it_decides_something() {
+        let used = |names: &str| {
+            let rows = Table::parse(names.as_bytes()).unwrap().by_line();
+            assign(&mut authors(&["lab-eva".into(), "lab-kim".into()], &BTreeMap::new()), &rows).unwrap()
+        };
+        assert_eq!(used("submission,student\n\nlab-eva,enagy\nlab-lee,lkim\nlab-kim,\n"), [0, 2, 4].into());
+        assert_eq!(used("lab-lee,lkim\nlab-eva,enagy\n"), [1].into());
+        assert_eq!(used("identifier,github_username\nenagy,eva\n,kim\nlkim,lee\n"), [0, 1].into());
+        assert_eq!(
+            used("identifier,github_username\nenagy,eva\nklee,kim\nlkim,Kim\nENagy,eva\n"),
+            [0, 1, 4].into()
+        );
+        assert_eq!(
+            used("username,first_name,last_name,email\neva,Eva,Nagy,\nkim,Kim,Lee,\nkim,Lee,Kim,\n"),
+            [0, 1].into()
+        );
+    }
+
+    #[test]
+    fn a_table_of_names_settles_what_is_unclear() {
+        let attempts =
+            class(&["Raft_klee_attempt_2030-01-01-00-00-00", "Raft_klee_attempt_2030-01-02-00-00-00"]);
+        let with = |class: &[Graded], names: &str| entered(CANVAS, &column("Raft"), class, names).0;
+        assert_eq!(with(&attempts, ""), "||");
+        assert_eq!(with(&attempts, &format!("submission,student\n{},\n", attempts[0].name)), "|2|");
+        assert_eq!(with(&class(&["pair"]), "Student,Submission\nenagy,pair\n44,pair\n"), "1||1");
+        assert_eq!(with(&class(&["x"]), "x,enagy\n"), "1||");
+        let roster = "identifier,github_username\nenagy,eva-n\nklee,kim\nlkim,lee\n";
+        assert_eq!(with(&class(&["my-lab-Eva-N", "my-lab-kim", "my-lab-dropped-lee"]), roster), "1|2|");
+        let conflicting = "identifier,github_username\nenagy,eva\nklee,kim\nlkim,kim\nENagy,eva\n";
+        assert_eq!(with(&class(&["lab-eva", "lab-kim"]), conflicting), "1||");
+        let turned = Table::parse(b"who,what\nenagy,x\n").unwrap().rows;
+        assert!(assign(&mut authors(&["x".into()], &BTreeMap::new()), &turned).is_err());
+    }
+
+    #[test]
+    fn scores_are_scaled_to_the_column() {
+        let class = [graded("enagy", 3, 5, 0), graded("klee", 3, 3, 2), graded("lkim", 0, 0, 5)];
+        let (cells, summary) = entered(CANVAS, &column("Raft"), &class, "");
+        assert_eq!(cells, "3|5|");
+        assert!(summary.contains("Lee, Kim in line 4 uses their own messages"), "{summary}");
+        let german = "Student;Raft (9)\nPoints Possible;12,5\nenagy;\n";
+        assert_eq!(entered(german, &column("Raft"), &class, "").0, "7,5");
+        let unstated = "Email address,Assignment: Raft (Real)\nenagy@uni.example,-\n";
+        let refused = fill(
+            Table::parse(unstated.as_bytes()).unwrap(),
+            &column("Raft"),
+            &[],
+            &class,
+            &mut Summary::default(),
+        );
+        assert!(refused.err().unwrap().contains("--out-of"));
+        let out_of = GradebookArguments { out_of: Some(100.0), ..column("Raft") };
+        assert_eq!(entered(unstated, &out_of, &class, "").0, "60");
+    }
+
+    #[test]
+    fn the_summary_lists_each_grade_that_is_replaced_or_kept() {
+        let text = "Username,Raft [Total Pts: 5 Score] |8\na,3.50\nb,2.00\nc,Needs Grading\nd,EX\ne,4\n";
+        let mut class = class(&["a", "b", "c", "d", "e", "f"]);
+        class[4].status = "nothing-to-grade".into();
+        let (cells, summary) = entered(text, &column("Raft"), &class, "");
+        assert_eq!(cells, "1|2|3|EX|4");
+        let expected = [
+            "replaced: a in line 2 had 3.50, and now has 1",
+            "skipped: e: nothing to grade",
+            "skipped: d in line 5 keeps 'EX'; clear the cell to enter the points",
+            "unmatched: f matches no student",
+            super::super::summary::ADVICE,
+            "3 filled, 2 skipped, 1 replaced, 1 unmatched",
+        ];
+        assert_eq!(summary, expected.join("\n"));
+    }
+}

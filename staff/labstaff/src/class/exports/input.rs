@@ -1,0 +1,186 @@
+//! A submission's results, as the formats need them.
+
+use lab::run::grade::NotJudged;
+use labgrading::Class;
+use serde::Deserialize;
+
+use crate::class::results_folder::result_file::ResultFile;
+use crate::class::scores::corrections::Corrections;
+use crate::class::scores::report::{Left, penalty, scale};
+
+/// The results of a submission, as written by `cargo lab grade`.
+#[derive(Debug, Deserialize)]
+pub(super) struct Graded {
+    pub(super) name: String,
+    /// For example, `graded` or `does-not-compile`.
+    pub(super) status: String,
+    pub(super) note: String,
+    /// The reason for a deduction; empty if there was none.
+    #[serde(default)]
+    taken_off: String,
+    #[serde(default)]
+    percent_off: u32,
+    #[serde(default)]
+    pub(super) corrections: Corrections,
+    /// Whose earlier labs the tests ran on.
+    ran_on: Option<String>,
+    #[serde(default)]
+    pub(super) ignored: Vec<Left>,
+    /// The grade, after any deduction. `None` if it was skipped, or if the kit or the machine failed.
+    pub(super) points: Option<u32>,
+    /// The points of the tests that apply to the submission.
+    pub(super) max_points: u32,
+    #[serde(default)]
+    not_judged: NotJudged,
+    pub(super) stages: Vec<StageResult>,
+    pub(super) tests: Vec<TestResult>,
+    /// The compiler errors, or the reason the submission was rejected.
+    #[serde(default)]
+    pub(super) errors: String,
+}
+
+#[derive(Debug, Deserialize)]
+pub(super) struct StageResult {
+    pub(super) id: String,
+    pub(super) points: Option<u32>,
+}
+
+/// A test result. If the submission was not run, only the points are known.
+#[derive(Debug, Deserialize)]
+pub(super) struct TestResult {
+    pub(super) id: String,
+    #[serde(default)]
+    pub(super) title: String,
+    pub(super) points: Option<u32>,
+    /// 0 if the test does not apply to the submission, or only gives feedback.
+    pub(super) max_points: u32,
+    class: Option<Class>,
+    #[serde(default)]
+    pub(super) passed: bool,
+    #[serde(default)]
+    report: Option<String>,
+}
+
+impl Graded {
+    /// What a result shows. A waived test then counts as passed, because most formats have no third verdict.
+    pub(super) fn of(file: &ResultFile) -> Option<Graded> {
+        let mut graded = Graded::deserialize(&file.json).ok()?;
+        let failures = graded.tests.iter().filter_map(|test| Some((&*test.id, test.class?)));
+        graded.note = graded.corrections.shown_note(&graded.note, failures);
+        for test in &mut graded.tests {
+            if graded.corrections.is_waived(&test.id) {
+                test.passed = true;
+                test.report = Some("Waived by the course staff.".into());
+            }
+        }
+        Some(graded)
+    }
+
+    /// The points that penalties have taken, and those that adjustments have added, before any scaling.
+    pub(super) fn penalty_and_adjustment(&self) -> Option<(u32, i64)> {
+        self.score()?;
+        let earned = self.tests.iter().filter_map(|test| test.points).sum();
+        let penalty = penalty(earned, self.percent_off);
+        Some((penalty, i64::from(self.points?) - i64::from(earned - penalty)))
+    }
+
+    /// The tests that apply to the submission; none if it has no score.
+    pub(super) fn judged(&self) -> impl Iterator<Item = &TestResult> {
+        self.tests.iter().filter(|test| test.class != Some(Class::NotJudged) && self.score().is_some())
+    }
+
+    /// The grade as a fraction of the maximum. `None` if nothing was graded, which is different from zero.
+    pub(super) fn share(&self) -> Option<f64> {
+        let points = self.points.filter(|_| self.status != "nothing-to-grade" && self.max_points > 0)?;
+        Some(f64::from(points) / f64::from(self.max_points))
+    }
+
+    /// The points of all tests, including those that do not apply to the submission.
+    pub(super) fn full_points(&self) -> u32 {
+        self.max_points + self.not_judged.points
+    }
+
+    /// True if the submission was scored out of fewer points than the rest of the class.
+    pub(super) fn is_scaled(&self) -> bool {
+        self.not_judged.points > 0
+    }
+
+    /// The grade on a scale that ends at `maximum`, rounded to two decimals.
+    pub(super) fn scaled(&self, maximum: f64) -> Option<f64> {
+        self.share().and(self.points).map(|points| scale(points, self.max_points, maximum))
+    }
+
+    /// The grade out of [`Graded::full_points`].
+    pub(super) fn score(&self) -> Option<f64> {
+        self.scaled(self.full_points().into())
+    }
+
+    /// The note, and the reasons for any deduction or scaling.
+    pub(super) fn remark(&self) -> String {
+        let scaling = self.not_judged.describe().filter(|_| self.is_scaled()).map(|why| {
+            let Some((points, score)) = self.points.zip(self.score()) else { return why };
+            format!("{points}/{} is scaled to {score}/{}: {why}", self.max_points, self.full_points())
+        });
+        self.joined(&self.note, scaling)
+    }
+
+    fn joined(&self, note: &str, scaling: Option<String>) -> String {
+        let notes =
+            [note, &*self.taken_off, &self.corrections.describe(), scaling.as_deref().unwrap_or_default()];
+        notes.into_iter().filter(|note| !note.is_empty()).collect::<Vec<_>>().join("; ")
+    }
+
+    /// The reason for the score or for its absence, in one line.
+    pub(super) fn outcome(&self) -> String {
+        match (self.status.replace('-', " "), self.remark()) {
+            (status, remark) if remark.is_empty() => status,
+            (status, remark) if ["graded", "skipped"].contains(&&*status) => remark,
+            (status, remark) => format!("{status}: {remark}"),
+        }
+    }
+
+    /// The note on the submission as a whole, including any compiler errors.
+    pub(super) fn output(&self) -> String {
+        self.output_with(&self.remark())
+    }
+
+    /// Like [`Graded::output`], but reveals neither the score nor the number of failed tests.
+    pub(super) fn output_without_verdicts(&self) -> String {
+        let note = if self.status == "graded" && self.errors.is_empty() { "" } else { &self.note };
+        let scaling = self.not_judged.describe().filter(|_| self.is_scaled()).map(|why| {
+            format!("the score is scaled from {} to {} points: {why}", self.max_points, self.full_points())
+        });
+        self.output_with(&self.joined(note, scaling))
+    }
+
+    fn output_with(&self, remark: &str) -> String {
+        let status = self.status.replace('-', " ");
+        let note = if remark.is_empty() { String::new() } else { format!(": {remark}") };
+        let errors = if self.errors.is_empty() { String::new() } else { format!("\n\n{}", self.errors) };
+        let ran_on = self.ran_on.as_ref().map(|sentence| format!("\n{sentence}")).unwrap_or_default();
+        format!("{status}{note}{ran_on}{errors}")
+    }
+}
+
+impl TestResult {
+    /// The test's ID and title.
+    pub(super) fn name(&self) -> String {
+        if self.title.is_empty() { self.id.clone() } else { format!("{}: {}", self.id, self.title) }
+    }
+
+    /// The failure report; empty if there is none.
+    pub(super) fn report(&self) -> &str {
+        self.report.as_deref().unwrap_or_default()
+    }
+}
+
+/// The results of a submission with one test that applies to it, and one worth `not_judged` points that does not.
+#[cfg(test)]
+pub(super) fn graded(name: &str, points: u32, max_points: u32, not_judged: u32) -> Graded {
+    let results = serde_json::json!({
+        "name": name, "status": "graded", "note": "", "points": points, "max_points": max_points,
+        "not_judged": { "tests": 1, "points": not_judged },
+        "stages": [], "tests": [{ "id": "2a::test", "points": points, "max_points": max_points }],
+    });
+    serde_json::from_value(results).expect("they are results")
+}

@@ -1,0 +1,192 @@
+//! `cargo lab export`: converts the results of `cargo lab grade` to the formats that schools use.
+//!
+//! `class.rs` computes the grades. Each format has its own file, which cites the format's documentation.
+//! `summary.rs` lists what to check.
+
+mod class;
+mod classroom50;
+mod column;
+mod csv;
+mod feedback;
+mod gradebook;
+mod gradescope;
+mod input;
+mod junit;
+mod prairielearn;
+mod summary;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use clap::{Args, ValueEnum};
+use lab::Error;
+use lab::terminal::progress::Progress;
+use lab::terminal::put_bytes;
+use serde_json::Value;
+
+use self::class::Class;
+use self::gradebook::GradebookArguments;
+use self::summary::{Summary, Topic};
+use super::feedback::Scaling;
+use super::results_folder::lock::Lock;
+use crate::stderr::say;
+
+/// The text of `cargo lab export --help`.
+pub(crate) const HELP: &str = "\
+Print the results of `cargo lab grade` in the format of another program.
+
+For one submission (NAME, or the only one in OUT):
+  gradescope    the file results.json of an autograder
+  prairielearn  the file results.json of an external grader
+  classroom50   the file result.json; uses the variables set by the Classroom 50 runner
+For the whole class, or only for NAME:
+  junit         JUnit XML, with one suite per submission
+  csv           a table with one row per submission
+  canvas        a gradebook with one column filled in; also called moodle, blackboard or brightspace
+
+A submission with its own messages is scored out of fewer points; every format scales it to the full points.
+
+For a gradebook, specify the file and the column. The points are scaled to the column's maximum. A submission is \
+matched by the ID and the name in its file name, or else by a name that is exact and unique. If there is any \
+doubt, its cell is left unchanged:
+  cargo lab export canvas OUT --gradebook in.csv --column \"Lab 2\" >out.csv
+
+With --feedback, each student's feedback is also written to a zip archive, under the name of their submission in the \
+download. Upload it with \"Re-Upload Submissions\" in Canvas, or \"Upload multiple feedback files in a \
+zip\" in Moodle.
+
+Read the summary on standard error before you upload. It lists zeros, replaced grades, ignored source files, missing or \
+unused late days, and submissions that were skipped or not matched. A skipped submission has no score in any format.
+
+Exit codes: 0 printed; 2 usage error; 3 the kit or the machine failed, or classroom50 lacks a score.";
+
+#[derive(Args, Debug)]
+pub(crate) struct ExportArguments {
+    /// The format to print.
+    #[arg(value_name = "FORMAT")]
+    format: Format,
+    /// The folder with the results.
+    #[arg(value_name = "OUT")]
+    out: PathBuf,
+    /// The name of a submission, or of its author.
+    #[arg(value_name = "NAME")]
+    name: Option<String>,
+    /// Also write a zip archive of the students' feedback, for Canvas or Moodle.
+    #[arg(long, value_name = "FILE")]
+    feedback: Option<PathBuf>,
+    /// For csv: add the columns penalty and adjustment, in the points of the tests.
+    #[arg(long)]
+    corrections: bool,
+    #[command(flatten)]
+    gradebook: GradebookArguments,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Format {
+    Gradescope,
+    Prairielearn,
+    Classroom50,
+    Junit,
+    Csv,
+    #[value(aliases = gradebook::OTHER_SYSTEMS)]
+    Canvas,
+}
+
+/// Prints the requested output.
+pub(crate) fn run(arguments: &ExportArguments) -> Result<(), Error> {
+    let (output, summary) = export(arguments)?;
+    put_bytes(&output);
+    say(&summary);
+    Ok(())
+}
+
+/// The requested output, and its summary.
+pub(crate) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), Error> {
+    if arguments.corrections && !matches!(arguments.format, Format::Csv) {
+        return Err(Error::Usage("--corrections adds columns only to the format csv".into()));
+    }
+    let _lock = Lock::for_reading(&arguments.out)?;
+    let progress = Progress::exclusive("reading the results");
+    let class = Class::read(&arguments.out, arguments.name.as_deref())?;
+    let graded = &class.exported;
+    let is_for_one =
+        matches!(arguments.format, Format::Gradescope | Format::Prairielearn | Format::Classroom50);
+    if is_for_one && graded.len() > 1 {
+        return Err(Error::Usage(format!(
+            "there are {} submissions in '{}', but this format supports only one; name it, such as {}",
+            graded.len(),
+            arguments.out.display(),
+            graded[0].name
+        )));
+    }
+    if let Some(failed) = graded.iter().find(|graded| graded.status == "kit-trouble") {
+        return Err(Error::Kit(format!(
+            "{} has no points, because the kit or the machine failed; grade it again: {}",
+            failed.name, failed.note
+        )));
+    }
+    let mut summary = Summary::of(&class, &arguments.out, graded);
+    drop(progress);
+    if arguments.gradebook.scale {
+        summary.add(
+            Topic::Note,
+            "--scale has no effect: the whole points of each report are always scaled".into(),
+        );
+    }
+    let (scaled, skipped) =
+        (graded.iter().filter(|graded| graded.is_scaled()).count(), summary.count(Topic::Skipped));
+    summary.totals = format!("{} exported, {scaled} scaled, {skipped} skipped", graded.len() - skipped);
+    let mut scaling = Scaling { maximum: None, is_integral: matches!(arguments.format, Format::Classroom50) };
+    let mut students = BTreeMap::new();
+    let output = match arguments.format {
+        Format::Gradescope => pretty(&gradescope::results(&graded[0])),
+        Format::Prairielearn => pretty(&prairielearn::results(&graded[0])),
+        Format::Classroom50 => pretty(&classroom50::result(&graded[0], |name| std::env::var(name).ok())?),
+        Format::Junit => junit::report(graded).into(),
+        Format::Csv => csv::csv(graded, arguments.corrections).into(),
+        Format::Canvas => {
+            let filled = gradebook::filled(&arguments.gradebook, class.plan.clone(), graded, &mut summary)?;
+            (scaling.maximum, students) = (Some(filled.maximum), filled.students);
+            filled.table
+        }
+    };
+    if let Some(file) = &arguments.feedback {
+        feedback::write(file, &arguments.out, &class, &students, scaling, &mut summary)?;
+    }
+    Ok((output, summary.to_string()))
+}
+
+fn pretty(value: &Value) -> Vec<u8> {
+    format!("{value:#}\n").into()
+}
+
+/// Sample results for testing the formats: one submission that passed one of three tests, and one that does not
+/// compile.
+#[cfg(test)]
+fn examples() -> Vec<input::Graded> {
+    let text = include_str!("examples.json");
+    serde_json::from_str(text).expect("they are results")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_score_out_of_fewer_points_is_scaled_in_every_format() {
+        let class = [input::graded("ann", 3, 4, 6)];
+        let gradescope = gradescope::results(&class[0]);
+        assert_eq!(gradescope["score"], 7.5);
+        assert!(
+            gradescope["output"].as_str().unwrap().contains("scaled from 4 to 10 points"),
+            "{gradescope}"
+        );
+        assert_eq!(prairielearn::results(&class[0])["score"], 0.75);
+        let classroom = classroom50::result(&class[0], |_| Some(String::new())).unwrap();
+        assert_eq!([&classroom["score"], &classroom["max-score"]], [&json!(8), &json!(10)]);
+        assert!(csv::csv(&class, false).contains("\nann,graded,7.5,10,"));
+        assert!(junit::report(&class).contains(r#"name="points" value="7.5/10""#));
+    }
+}

@@ -1,0 +1,16 @@
+//! Tests of `grade`, `collect` and `export` together, from a download to the gradebook.
+//!
+//! Only the grader is replaced, so nothing is compiled: a `raft.rs` that contains a number earns that many points.
+
+mod cases;
+mod corrections;
+mod course;
+mod decisions;
+mod feedback;
+mod folders;
+mod matching;
+mod random;
+mod reuse;
+mod review;
+pub(crate) mod samples;
+mod term;

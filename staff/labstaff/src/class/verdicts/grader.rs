@@ -1,0 +1,486 @@
+//! Builds and runs submissions, one at a time.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use clap::ValueEnum;
+use lab::build::{self, Binaries};
+use lab::kit::{Code, Kit};
+use lab::os::disk;
+use lab::os::sandbox::Sandbox;
+use lab::run::grade::Grades;
+use lab::run::runner;
+use lab::students::{is_students_crate, labs};
+use lab::terminal::interrupt;
+use lab::{Error, lint};
+use labgrading::{Catalog, Credit, SeedRange, Test};
+use labworktree::{Overlay, WorkTree};
+
+use super::control::{self, Request, Run};
+use super::hidden_seeds::Secret;
+use super::kit_hash;
+use super::outcome::{NotBuilt, Refused, Status, SubmissionOutcome};
+use super::partial_credit::{Shares, count_seeds};
+use crate::class::intake::submission::Submission;
+use crate::class::overview::table;
+use crate::class::results_folder::plan::Plan;
+use crate::class::scores::report::{Protection, Report};
+use crate::stderr::say;
+
+/// A layer of protection against malicious submissions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Layer {
+    /// Code that uses forbidden parts of the standard library is rejected.
+    #[value(alias = "words")]
+    Lint,
+    /// Submissions are built and run in their own namespaces.
+    Bubblewrap,
+    /// Landlock and seccomp deny files, processes and the network to a student's code.
+    #[value(alias = "walls")]
+    Kernel,
+}
+
+/// The kit package that depends on the students' crates.
+const HARNESS: &str = "harness";
+
+/// The outcome of building a submission and running some of its tests.
+enum Ran {
+    /// The tests ran.
+    Graded {
+        grades: Grades,
+        shares: Shares,
+        /// The hash of the compiled source.
+        source: String,
+        /// A kit file that changed during the run.
+        changed: Option<PathBuf>,
+    },
+    /// The tests could not be built.
+    Refused(Refused),
+}
+
+/// Grades submissions one at a time.
+pub(crate) struct Grader<'a> {
+    catalog: &'a Catalog,
+    tree: WorkTree,
+    tests: Vec<&'a Test>,
+    /// The code to grade: the whole submission, or only its higher labs on top of the reference.
+    code: Code,
+    plan: &'a Plan,
+    secret: Secret,
+    /// Disabled layers of protection.
+    without: &'a [Layer],
+    /// A hash of the kit.
+    kit_hash: String,
+    /// The work tree with its sandbox, if any. Set once the kit itself has been built.
+    place: Option<Kit>,
+}
+
+/// An overlay that replaces the kit's files with the submission's.
+pub(crate) fn overlay(submission: &Submission) -> Overlay {
+    let files = submission.files.iter().map(|file| (PathBuf::from(&file.path), file.content.clone()));
+    Overlay { files: files.collect(), without: submission.replaces() }
+}
+
+/// What grading a class needs from a [`Grader`]. Tests substitute one that compiles nothing.
+pub(crate) trait Grading {
+    /// A hash of a result's `inputs` and of the kit that is built. It cannot be computed without the secret.
+    fn hash(&self, inputs: &str) -> String;
+
+    /// Builds the unmodified kit once. After that, any compile error is the submission's fault.
+    ///
+    /// # Errors
+    ///
+    /// If the kit does not compile, or if the user interrupts the build.
+    fn prepare(&mut self) -> Result<(), Error>;
+
+    /// Grades a submission.
+    ///
+    /// # Errors
+    ///
+    /// If the user interrupts grading. All other failures are reported as outcomes.
+    fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Report, SubmissionOutcome), Error>;
+
+    /// A test's public seeds, and then its hidden ones, if any.
+    fn seeds(&self, test: &Test) -> Vec<SeedRange>;
+
+    /// Runs the reference under the same conditions as a submission.
+    ///
+    /// # Errors
+    ///
+    /// If it cannot be built or run.
+    fn run_reference(&mut self, reference: &Overlay, requests: Vec<Request<'_>>) -> Result<Vec<Run>, Error>;
+}
+
+impl Grading for Grader<'_> {
+    fn hash(&self, inputs: &str) -> String {
+        self.secret.hash(&format!("{} {inputs}", self.kit_hash))
+    }
+
+    fn prepare(&mut self) -> Result<(), Error> {
+        if self.place.is_some() {
+            return Ok(());
+        }
+        let kit = lab::internal::for_submissions(self.tree.kit().clone());
+        let marker = BuildMarker { file: kit.target().join("kit-was-built"), what: self.what_is_built() };
+        if !marker.is_set() {
+            say("building the kit; the first time this takes a few minutes");
+            self.tree.lay_over(&Overlay::default())?;
+        }
+        let place = match self.sandbox_of(&kit) {
+            Ok(inside)
+                if marker.check(|| self.build(&inside, &self.tests, &mut String::new()).is_ok())? =>
+            {
+                inside
+            }
+            other => {
+                // If the errors also occur outside the sandbox, the kit is at fault.
+                self.tree.lay_over(&Overlay::default())?;
+                build::stages(self.catalog, &kit, &self.tests, self.code, None).map_err(as_kit_error)?;
+                let why = other.err().unwrap_or_else(|| "the kit cannot be built in the sandbox".into());
+                say(&format!("{}: {why}", table::NOT_SANDBOXED));
+                kit
+            }
+        };
+        self.place = Some(place);
+        Ok(())
+    }
+
+    fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Report, SubmissionOutcome), Error> {
+        let outcome = self.outcome(submission)?;
+        let mut report = Report::of(self.catalog, &self.tests, name, submission, &outcome);
+        report.protection = self.protection();
+        Ok((report, outcome))
+    }
+
+    fn seeds(&self, test: &Test) -> Vec<SeedRange> {
+        let hidden = (self.plan.hidden_seeds > 0).then(|| self.secret.seeds(test, self.plan.hidden_seeds));
+        [SeedRange { first: 1, last: self.plan.seeds.unwrap_or(test.seeds) }]
+            .into_iter()
+            .chain(hidden)
+            .collect()
+    }
+
+    fn run_reference(&mut self, reference: &Overlay, requests: Vec<Request<'_>>) -> Result<Vec<Run>, Error> {
+        self.prepare()?;
+        self.tree.lay_over(reference)?;
+        let built = self.build(self.work_tree().1, &self.tests, &mut String::new());
+        let runs = built.and_then(|binaries| control::run(requests, &binaries));
+        self.tree.lay_over(&Overlay::default())?;
+        runs
+    }
+}
+
+impl<'a> Grader<'a> {
+    pub(crate) fn new(
+        catalog: &'a Catalog,
+        tree: WorkTree,
+        tests: Vec<&'a Test>,
+        code: Code,
+        plan: &'a Plan,
+        secret: Secret,
+        without: &'a [Layer],
+    ) -> Grader<'a> {
+        Grader {
+            catalog,
+            kit_hash: kit_hash::of(tree.files()),
+            tree,
+            tests,
+            code,
+            plan,
+            secret,
+            without,
+            place: None,
+        }
+    }
+
+    fn outcome(&self, submission: &Submission) -> Result<SubmissionOutcome, Error> {
+        if interrupt::requested() {
+            return Err(Error::Interrupted(String::new()));
+        }
+        if submission.files.is_empty() {
+            return Ok(SubmissionOutcome::NothingToGrade);
+        }
+        match self.build_and_run(submission) {
+            Err(interrupted @ Error::Interrupted(_)) => Err(interrupted),
+            Err(error) => {
+                // The next submission must not be affected.
+                self.tree.discard_what_was_built()?;
+                Ok(SubmissionOutcome::KitTrouble(error.to_string()))
+            }
+            outcome => outcome,
+        }
+    }
+
+    /// Everything that determines whether the kit must be rebuilt.
+    fn what_is_built(&self) -> String {
+        let compiler =
+            Command::new("rustc").arg("-vV").output().map(|output| output.stdout).unwrap_or_default();
+        let stages: BTreeSet<&str> = self.tests.iter().map(|test| test.stage()).collect();
+        let compiler = String::from_utf8_lossy(&compiler);
+        format!("{} {} {stages:?} {:?}\n{compiler}", self.kit_hash, self.code.name, self.without)
+    }
+
+    /// The sandboxed work tree, or the reason no sandbox is available.
+    fn sandbox_of(&self, kit: &Kit) -> Result<Kit, String> {
+        let has = |layer| !self.without.contains(&layer);
+        let labconfine = if has(Layer::Kernel) { labconfine(kit) } else { Err("disabled".into()) };
+        let bubblewrap = match has(Layer::Bubblewrap) {
+            true => Sandbox::new(kit.root(), kit.target(), true, None).map(drop),
+            false => Err("disabled".into()),
+        };
+        if let (Err(no_landlock), Err(no_bubblewrap)) = (&labconfine, &bubblewrap) {
+            return Err(format!("Landlock: {no_landlock}; bubblewrap: {no_bubblewrap}"));
+        }
+        if let Err(why) = &labconfine {
+            say(&format!("{}: {why}", table::NOT_PROVEN));
+        }
+        if let Err(why) = &bubblewrap {
+            say(&format!("{}: {why}", table::ONLY_LANDLOCK));
+        }
+        // The compiler has no network access inside the sandbox.
+        let fetched = kit.cargo().args(["fetch", "--quiet", "--locked"]).output();
+        fetched.map_err(|error| format!("cannot run cargo: {error}"))?;
+        Ok(kit.clone().inside(Sandbox::new(kit.root(), kit.target(), bubblewrap.is_ok(), labconfine.ok())?))
+    }
+
+    /// Builds a submission for a replay.
+    ///
+    /// # Errors
+    ///
+    /// If the submission does not compile, or if the user interrupts the build.
+    pub(crate) fn binaries(
+        mut self,
+        submission: &Submission,
+        replay_suffix: &str,
+    ) -> Result<Binaries, Error> {
+        self.prepare()?;
+        self.tree.lay_over(&overlay(submission))?;
+        let (place, mut errors) = (self.place.as_ref().expect("it is prepared"), String::new());
+        let built = self.build(place, &self.tests, &mut errors);
+        built.map(|binaries| binaries.replayed_with(replay_suffix)).inspect_err(|_| say(errors.trim_end()))
+    }
+
+    /// The work tree, and its kit with the sandbox. [`Grading::prepare`] must have been called.
+    pub(crate) fn work_tree(&self) -> (&WorkTree, &Kit) {
+        (&self.tree, self.place.as_ref().expect("it is prepared"))
+    }
+
+    /// The protection that submissions run under.
+    fn protection(&self) -> Protection {
+        let sandbox = self.place.as_ref().and_then(Kit::sandbox);
+        Protection {
+            sandboxed: sandbox.is_some(),
+            proven: sandbox.is_some_and(Sandbox::has_kernel_confinement),
+            only_walls: sandbox.is_some_and(|sandbox| !sandbox.has_bubblewrap()),
+        }
+    }
+
+    fn build(&self, kit: &Kit, tests: &[&Test], errors: &mut String) -> Result<Binaries, Error> {
+        let build = if self.without.contains(&Layer::Lint) { build::stages_unchecked } else { build::stages };
+        build(self.catalog, kit, tests, self.code, Some(errors))
+    }
+
+    fn build_and_run(&self, submission: &Submission) -> Result<SubmissionOutcome, Error> {
+        self.tree.lay_over(&overlay(submission))?;
+        as_far_as_built(self.tests.clone(), |tests| self.run(tests))
+    }
+
+    /// Builds the code in the work tree, and runs `tests` on it.
+    fn run(&self, tests: &[&Test]) -> Result<Ran, Error> {
+        let mut errors = String::new();
+        let kit = self.place.as_ref().expect("the kit is built first");
+        let built = match self.build(kit, tests, &mut errors) {
+            // Retry once: if the submission is the cause, the error will recur.
+            Err(Error::CompilerEnded { is_certain: false, .. }) => self.build(kit, tests, &mut errors),
+            built => built,
+        };
+        let refused = |status, errors| Ok(Ran::Refused(Refused { status, errors }));
+        let binaries = match built {
+            Ok(binaries) => binaries,
+            Err(Error::DoesNotCompile { package, .. }) if is_built_from_submissions(&package) => {
+                return refused(Status::DoesNotCompile, errors);
+            }
+            Err(Error::CompilerEnded { package, text, .. }) if is_built_from_submissions(&package) => {
+                return refused(Status::DoesNotCompile, format!("error: {text}\n{errors}"));
+            }
+            Err(Error::NeverStarts(text)) => {
+                return refused(Status::DoesNotCompile, format!("error: {text}\n"));
+            }
+            Err(Error::Refused(refusals)) => {
+                let is_misnamed = refusals.iter().all(lint::Finding::is_about_file_name);
+                let status = if is_misnamed { Status::DoesNotCompile } else { Status::NotAllowed };
+                return refused(status, lint::describe(&refusals));
+            }
+            Err(Error::NotRepeatable(why)) => {
+                return refused(Status::NotAllowed, format!("error: {why}\n"));
+            }
+            Err(Error::Kit(text)) => return Err(Error::Kit(format!("{text}\n{errors}"))),
+            Err(error) => return Err(error),
+        };
+        let seal = self.tree.seal()?;
+        let (grades, shares) = self.run_tests(tests, &binaries)?;
+        let changed = self.tree.seal()?.first_change_since(&seal).map(Path::to_owned);
+        if changed.is_some() {
+            self.tree.discard_what_was_built()?;
+        }
+        // The last lab's hash also covers the labs below it.
+        let source = tests.last().map(|test| binaries.source(test).to_owned()).unwrap_or_default();
+        Ok(Ran::Graded { grades, shares, source, changed })
+    }
+
+    /// Runs the tests on the catalogue's seeds and on hidden seeds.
+    fn run_tests(&self, tests: &[&Test], binaries: &Binaries) -> Result<(Grades, Shares), Error> {
+        let counts_seeds = self.catalog.policy.credit == Credit::ShareOfSeeds;
+        let mut shares = Shares::new();
+        let mut grades = runner::all(tests, binaries, |test| self.seeds(test)[0], |_| {})?;
+        if counts_seeds {
+            count_seeds(&grades, binaries, &mut shares)?;
+        }
+        if self.plan.hidden_seeds > 0 {
+            let (secret, count) = (&self.secret, self.plan.hidden_seeds);
+            let has_passed = |test: &Test| {
+                grades.0.iter().any(|grade| grade.test.id == test.id && grade.failure().is_none())
+            };
+            // An all-or-nothing test that has already failed needs no hidden seeds.
+            let wanted = |test: &&Test| counts_seeds || has_passed(test);
+            let wanted: Vec<&Test> = tests.iter().copied().filter(wanted).collect();
+            let mut hidden = runner::all(&wanted, binaries, |test| secret.seeds(test, count), |_| {})?;
+            if counts_seeds {
+                count_seeds(&hidden, binaries, &mut shares)?;
+            }
+            // Show only a test's first failure.
+            hidden.0.retain(|grade| has_passed(&grade.test));
+            grades.add(hidden);
+        }
+        for grade in &mut grades.0 {
+            grade.partial = shares.get(&grade.test.id).map(|share| share.of_points(grade.max_points()));
+        }
+        Ok((grades, shares))
+    }
+}
+
+/// A file that records that the kit builds inside the sandbox, so that later runs need not try again.
+struct BuildMarker {
+    file: PathBuf,
+    what: String,
+}
+
+impl BuildMarker {
+    fn is_set(&self) -> bool {
+        fs::read_to_string(&self.file).is_ok_and(|noted| noted == self.what)
+    }
+
+    /// True if `build` has succeeded, now or in an earlier run.
+    fn check(&self, build: impl FnOnce() -> bool) -> Result<bool, Error> {
+        if !self.is_set() && build() {
+            disk::write(&self.file, &self.what)?;
+        }
+        Ok(self.is_set())
+    }
+}
+
+/// Grades as many labs as can be built: after each failed build, the highest lab is dropped.
+fn as_far_as_built(
+    mut tests: Vec<&Test>,
+    run: impl Fn(&[&Test]) -> Result<Ran, Error>,
+) -> Result<SubmissionOutcome, Error> {
+    let mut not_built = None;
+    loop {
+        let refused = match run(&tests)? {
+            Ran::Graded { grades, shares, source, changed } => {
+                return Ok(SubmissionOutcome::Graded { grades, shares, source, not_built, changed });
+            }
+            Ran::Refused(refused) => refused,
+        };
+        // Optional stages come late in the catalogue, so the last test may not belong to the highest lab.
+        let is_tested = |lab: &&str| tests.iter().any(|test| test.lab() == *lab);
+        let last = labs().iter().map(|lab| &*lab.id).rfind(is_tested).unwrap_or_default();
+        tests.retain(|test| test.lab() != last);
+        if tests.is_empty() {
+            return Ok(SubmissionOutcome::Refused(refused));
+        }
+        not_built = Some(NotBuilt { lab: last.into(), errors: refused.errors });
+    }
+}
+
+/// The error for a kit that does not compile even without a submission.
+fn as_kit_error(error: Error) -> Error {
+    match error {
+        Error::DoesNotCompile { package, .. } => Error::Kit(format!(
+            "{package} does not compile in this kit itself, so nothing was graded; the compiler's errors are above"
+        )),
+        other => other,
+    }
+}
+
+/// Builds `labconfine` and checks that it works on this machine.
+fn labconfine(kit: &Kit) -> Result<PathBuf, String> {
+    let built = kit
+        .cargo()
+        .args(["build", "--quiet", "--package", "labconfine", "--message-format=json-render-diagnostics"])
+        .output();
+    let built = built.map_err(|error| format!("cannot run cargo: {error}"))?;
+    if !built.status.success() {
+        return Err(String::from_utf8_lossy(&built.stderr).trim().to_owned());
+    }
+    // Its folder depends on the user's `build.target`.
+    let messages = serde_json::Deserializer::from_slice(&built.stdout).into_iter::<serde_json::Value>();
+    let executable =
+        messages.map_while(Result::ok).find_map(|message| message["executable"].as_str().map(PathBuf::from));
+    // Build output is discarded if a submission modifies it, but this program is still needed afterwards.
+    let program = kit.target().with_file_name("labconfine");
+    fs::copy(executable.ok_or("cargo has built no program")?, &program).map_err(|error| error.to_string())?;
+    Sandbox::new(kit.root(), kit.target(), false, Some(program.clone())).map(|_| program)
+}
+
+/// True for packages in which a faulty submission can cause a compile error: the student crates and the harness
+/// crates that call them.
+fn is_built_from_submissions(package: &str) -> bool {
+    package.starts_with(HARNESS) || is_students_crate(package)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lab_that_does_not_compile_costs_no_points_of_those_before_it() {
+        let catalog = Catalog::load().unwrap();
+        let tests = catalog.select(&["3a", "2e", "4a"].map(String::from)).unwrap();
+        let not_built = |broken: &str| {
+            let run = |tests: &[&Test]| {
+                Ok(match tests.iter().any(|test| test.lab() >= broken) {
+                    true => Ran::Refused(Refused { status: Status::DoesNotCompile, errors: String::new() }),
+                    false => Ran::Graded {
+                        grades: Grades(Vec::new()),
+                        shares: Shares::new(),
+                        source: String::new(),
+                        changed: None,
+                    },
+                })
+            };
+            match as_far_as_built(tests.clone(), run).unwrap() {
+                SubmissionOutcome::Graded { not_built, .. } => {
+                    not_built.map_or("none".into(), |first| first.lab)
+                }
+                _ => "all".into(),
+            }
+        };
+        assert_eq!(["2", "3", "4", "5"].map(not_built), ["all", "3", "4", "none"]);
+    }
+
+    #[test]
+    fn a_sandbox_is_used_only_after_the_kit_has_been_built_in_it() {
+        let folder = tempfile::tempdir().unwrap();
+        let check = |what: &str, builds| {
+            BuildMarker { file: folder.path().join("marker"), what: what.into() }.check(|| builds).unwrap()
+        };
+        assert_eq!(
+            [false, false, true, false].map(|builds| check("kit", builds)),
+            [false, false, true, true]
+        );
+        assert!(!check("another kit", false));
+    }
+}

@@ -1,0 +1,66 @@
+//! Hidden tests: those that are graded, but left out of student kits by `release: omit` markers.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use lab::Error;
+use lab::kit::Kit;
+use labgrading::{Catalog, Test};
+use labrelease::student_kit::{CATALOG, for_students};
+use labtrace::report::{Report, SectionKind};
+
+/// The IDs of the hidden tests among `tests`; none if no student kit can be made from this catalogue.
+pub(crate) fn among(kit: &Kit, tests: &[&Test]) -> BTreeSet<String> {
+    let Ok(released) = released_catalog(kit) else { return BTreeSet::new() };
+    tests.iter().filter(|test| released.test(&test.id).is_none()).map(|test| test.id.clone()).collect()
+}
+
+/// The catalogue that students get.
+pub(crate) fn released_catalog(kit: &Kit) -> Result<Catalog, Error> {
+    Ok(Catalog::read(&released_text(kit, CATALOG)?)?)
+}
+
+/// The text of a file in the kit, without what is hidden from students.
+pub(crate) fn released_text(kit: &Kit, file: &str) -> Result<String, Error> {
+    let path = kit.root().join(file);
+    let content = fs::read(&path).map_err(|error| Error::file("read", &path, &error))?;
+    let (text, _) =
+        labgrading::text::decode(&content).ok_or_else(|| Error::Usage(format!("{file} is not text")))?;
+    let released = for_students(text.as_bytes()).map_err(|why| Error::Usage(format!("{file}, {why}")))?;
+    Ok(String::from_utf8_lossy(&released).into())
+}
+
+/// The failure report of a hidden test, without the commands that replay it.
+pub(crate) fn report(mut report: Report) -> String {
+    report.sections.retain(|section| !section.kind.is_command());
+    report.add(SectionKind::Note, "this test is hidden; only the course staff can replay it");
+    report.to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::class::tests::samples::{kit, kit_file, write};
+
+    #[test]
+    fn a_test_between_markers_is_hidden() {
+        let catalog = Catalog::load().unwrap();
+        let (tests, folder) = (Vec::from_iter(&catalog.tests), tempfile::tempdir().unwrap());
+        let text = String::from_utf8(kit_file(CATALOG)).unwrap();
+        let line = text.lines().find(|line| line.contains("name = \"re_election\"")).unwrap();
+        let text = text.replace(line, &format!("# release: omit begin\n{line}\n# release: omit end"));
+        write(folder.path(), &[(CATALOG, text.as_bytes())]);
+        let hidden = among(&Kit::at(folder.path().into(), folder.path().join("target")), &tests);
+        assert_eq!(&hidden - &among(&kit(), &tests), ["2a::re_election".to_owned()].into());
+    }
+
+    #[test]
+    fn its_report_offers_no_command() {
+        let mut full = Report::from_text("FAIL 2b::hidden  seed 1\n  S0 printed cargo lab replay 2b::hidden");
+        full.add(SectionKind::Replay, "cargo lab replay 2b::hidden --seed 1");
+        full.add(SectionKind::Debug, "cargo lab play 2b::hidden --seed 1");
+        let expected = "FAIL 2b::hidden  seed 1\n  S0 printed cargo lab replay 2b::hidden\n  \
+            note      this test is hidden; only the course staff can replay it\n";
+        assert_eq!(report(full), expected);
+    }
+}

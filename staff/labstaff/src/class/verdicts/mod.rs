@@ -1,0 +1,17 @@
+//! Builds and runs submissions.
+//!
+//! `grader.rs` does that in a sandbox, and `control.rs` runs the reference on the tests that they fail. The result is in `unscored.rs`.
+
+pub(crate) mod build_doubt;
+pub(crate) mod control;
+pub(crate) mod grader;
+pub(crate) mod hidden_seeds;
+pub(crate) mod hidden_tests;
+pub(crate) mod kit_hash;
+pub(crate) mod note;
+pub(crate) mod outcome;
+pub(crate) mod partial_credit;
+pub(crate) mod rebuild;
+pub(crate) mod reference;
+pub(crate) mod unfinished;
+pub(crate) mod unscored;
