@@ -128,8 +128,8 @@ need_npm() {
 
 # Builds the checkout's `cargo lab` as $lab, which can then run in a copy of the kit without being rebuilt there.
 build_lab() {
-    cargo build --quiet --locked --package labstaff
-    lab=$target/debug/labstaff
+    cargo build --quiet --locked --package labstaff --package labmaintain
+    lab=$target/debug/labmaintain
 }
 
 # copy_checkout FOLDER: copies the checkout, with uncommitted changes. File times are kept, because cargo compares them.

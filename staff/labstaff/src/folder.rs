@@ -6,18 +6,18 @@ use lab::Error;
 use labworktree::{below, readable};
 
 /// The path of the bug collection within the kit.
-pub(crate) const BUGS: &str = "staff/bugs";
+pub const BUGS: &str = "staff/bugs";
 
 /// The path of the variants folder within the kit.
-pub(crate) const VARIANTS: &str = "staff/variants";
+pub const VARIANTS: &str = "staff/variants";
 
 /// The paths of everything directly in `folder`, sorted by name.
-pub(crate) fn entries(folder: &Path) -> Result<Vec<PathBuf>, Error> {
+pub fn entries(folder: &Path) -> Result<Vec<PathBuf>, Error> {
     below(folder).max_depth(1).into_iter().map(|entry| Ok(readable(entry)?.into_path())).collect()
 }
 
 /// The name of a file or folder, without its extension.
-pub(crate) fn name_of(file: &Path) -> String {
+pub fn name_of(file: &Path) -> String {
     file.file_stem().unwrap_or_default().to_string_lossy().into_owned()
 }
 

@@ -11,7 +11,7 @@ use lab::terminal::wrapped;
 const NAMES_SHOWN: usize = 3;
 
 /// Prints a line to standard error.
-pub(crate) fn say(text: &str) {
+pub fn say(text: &str) {
     if cfg!(test) {
         // The test harness captures only this macro's output.
         return eprintln!("{text}");
@@ -34,7 +34,7 @@ pub(crate) fn confirm(consequence: &str) -> Result<bool, Error> {
 }
 
 /// Wraps a message to 80 columns, leaving room for the prefix of an error. Continuation lines are indented.
-pub(crate) fn folded(text: &str) -> String {
+pub fn folded(text: &str) -> String {
     const WIDTH: usize = 80 - "cargo lab: ".len();
     text.lines().map(|line| wrapped(line, WIDTH).join("\n  ")).collect::<Vec<_>>().join("\n")
 }

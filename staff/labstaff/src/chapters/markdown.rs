@@ -4,15 +4,15 @@ use super::regions;
 
 /// A block of a chapter, without generated text.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Block {
+pub struct Block {
     /// The one-based number of its first line.
-    pub(crate) line: usize,
+    pub line: usize,
     /// Its lines, with indentation removed.
-    pub(crate) text: String,
+    pub text: String,
 }
 
 /// Splits a chapter at blank lines. Standalone anchors are skipped, since only translations need them.
-pub(crate) fn blocks(chapter: &str) -> Vec<Block> {
+pub fn blocks(chapter: &str) -> Vec<Block> {
     let mut blocks: Vec<Block> = Vec::new();
     let (mut is_open, mut is_code, mut is_from_kit) = (false, false, false);
     for (line, text) in (1..).zip(chapter.lines().map(str::trim)) {
@@ -47,7 +47,7 @@ const PSEUDOCODE: &str = "```text,pseudocode";
 
 impl Block {
     /// The signature that the translated block must match: the block's kind or, for code, its text.
-    pub(crate) fn kind(&self) -> String {
+    pub fn kind(&self) -> String {
         let text = &self.text;
         if text.starts_with(PSEUDOCODE) {
             return format!("pseudocode of {} lines", text.lines().count());
@@ -77,7 +77,7 @@ impl Block {
     }
 
     /// False for code, comments and the keys above hints, which are the same in every language.
-    pub(crate) fn is_in_words(&self) -> bool {
+    pub fn is_in_words(&self) -> bool {
         let is_key =
             self.text.ends_with('[') || self.text.starts_with(['[', ']']) && self.text.ends_with(']');
         let is_code = self.text.starts_with("```") && !self.text.starts_with(PSEUDOCODE);
@@ -85,7 +85,7 @@ impl Block {
     }
 
     /// Its code, links and comments, sorted alphabetically. These are the same in every language.
-    pub(crate) fn shared(&self) -> Vec<String> {
+    pub fn shared(&self) -> Vec<String> {
         if self.text.starts_with("```") {
             return Vec::new();
         }

@@ -1,5 +1,5 @@
 //! Reads the book's chapters. A release and `cargo lab refresh` both need that.
 
-pub(crate) mod markdown;
-pub(crate) mod regions;
-pub(crate) mod translations;
+pub mod markdown;
+pub mod regions;
+pub mod translations;

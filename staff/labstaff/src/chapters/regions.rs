@@ -7,12 +7,14 @@ use std::collections::BTreeMap;
 
 use lab::Error;
 
-pub(crate) const BEGIN: &str = "<!-- kit: ";
+/// How the marker before a region begins.
+pub const BEGIN: &str = "<!-- kit: ";
 const MARK_END: &str = " -->";
-pub(crate) const END: &str = "<!-- kit: end -->";
+/// The marker after a region.
+pub const END: &str = "<!-- kit: end -->";
 
 /// The path of the chapters folder within the kit.
-pub(crate) const CHAPTERS: &str = "handouts/src";
+pub const CHAPTERS: &str = "handouts/src";
 
 /// Replaces each region of the chapter `name` with the text that `make` returns for its marker; `None` leaves it
 /// unchanged.
@@ -22,7 +24,7 @@ pub(crate) const CHAPTERS: &str = "handouts/src";
 /// # Errors
 ///
 /// If `make` fails, or if the markers are unbalanced.
-pub(crate) fn rewritten(
+pub fn rewritten(
     name: &str,
     text: &str,
     mut make: impl FnMut(&str) -> Result<Option<String>, Error>,
@@ -64,7 +66,7 @@ pub(crate) fn rewritten(
 }
 
 /// The text of each region, keyed by marker, without the indentation of any enclosing list.
-pub(crate) fn texts(chapter: &str) -> BTreeMap<&str, String> {
+pub fn texts(chapter: &str) -> BTreeMap<&str, String> {
     let mut texts = BTreeMap::new();
     for piece in chapter.split(END) {
         let Some((before, part)) = piece.rsplit_once(BEGIN) else { continue };
@@ -77,7 +79,7 @@ pub(crate) fn texts(chapter: &str) -> BTreeMap<&str, String> {
 }
 
 /// A paragraph with the text of its regions removed and the markers kept.
-pub(crate) fn without_texts(paragraph: &str) -> String {
+pub fn without_texts(paragraph: &str) -> String {
     let (mut kept, mut rest) = (String::new(), paragraph);
     while let Some((before, (what, after))) =
         rest.split_once(BEGIN).and_then(|(before, part)| Some((before, part.split_once(MARK_END)?)))

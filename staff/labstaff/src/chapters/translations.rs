@@ -9,7 +9,7 @@ use super::markdown::{Block, blocks};
 use super::regions::CHAPTERS;
 
 /// The text before the hash in the last line of a Chinese file.
-pub(crate) const STAMP: &str = "translated from ";
+pub const STAMP: &str = "translated from ";
 
 /// True if the Chinese version of a page, such as `tour.md`, was translated from its current text.
 pub(crate) fn is_translated(kit: &Kit, page: &str) -> bool {
@@ -20,7 +20,7 @@ pub(crate) fn is_translated(kit: &Kit, page: &str) -> bool {
 }
 
 /// A comment with the hash of a file's prose. Generated text and line breaks do not affect it.
-pub(crate) fn stamp(file: &str, blocks: &[Block]) -> String {
+pub fn stamp(file: &str, blocks: &[Block]) -> String {
     let words =
         blocks.iter().filter(|block| block.is_in_words()).flat_map(|block| block.text.split_whitespace());
     let hash = bytes_hash(Vec::from_iter(words).join(" ").as_bytes());

@@ -4,18 +4,11 @@ use std::path::PathBuf;
 
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
-use lab::commands::{
-    ClusterArguments, DrawArguments, PlayArguments, QuizArguments, RunArguments, SearchArguments,
-    TestArguments, TestOptions, TraceArguments, TraceFields, ViewArguments, command_line, with_grouped_help,
-};
+use lab::commands::{ClusterArguments, QuizArguments, TestArguments, TestOptions, command_line};
 use lablauncher::WhichCode;
 
-use super::bugs::{self, BugsArguments};
-use super::code_args::WhichRun;
-use super::coverage::{self, CoverageArguments};
-use super::groups::STAFF_GROUPS;
-use super::refresh::{self, RefreshArguments};
-use super::sweep::{self, SweepArguments};
+use super::runs::RunCommand;
+use super::which_run::{Implementation, WhichRun};
 use crate::class::commands::collect::{self, CollectArguments};
 use crate::class::commands::grade::{self, GradeArguments};
 use crate::class::commands::interview::SheetArguments;
@@ -23,78 +16,72 @@ use crate::class::commands::similar::{self, SimilarArguments};
 use crate::class::exports::{self, ExportArguments};
 use crate::release::{self, ReleaseArguments};
 
+/// The commands of `labmaintain`, with their lines in the help. That program adds their options.
+pub(super) const MAINTENANCE: [(&str, &str); 4] = [
+    (
+        "bugs",
+        "Grade every bug in the collection and every correct variant, and record which tests catch which bugs",
+    ),
+    ("coverage", "Report how often the tests reach the situations that each stage declares"),
+    ("sweep", "Run many seeds, in shards that can run on several machines"),
+    ("refresh", "Regenerate the generated parts of the book: outputs, limits, hints and recorded runs"),
+];
+
+/// A parsed command line.
+pub struct Invocation(pub(super) Request);
+
 /// The command to run.
-pub(crate) enum Invocation {
+pub(super) enum Request {
     /// A command that is also available in student kits.
     Students(ArgMatches),
     /// No subcommand: show the student's progress.
     Status,
     Test(TestArguments, TestOptions, WhichCode),
-    Replay(RunArguments, WhichRun),
-    Trace(TraceArguments, TraceFields, WhichRun),
-    View(ViewArguments, WhichRun),
-    Draw(DrawArguments, WhichRun),
-    Play(PlayArguments, WhichRun),
-    Search(SearchArguments, WhichRun),
-    /// `cluster` or `torture`.
-    Real(&'static str, ClusterArguments, WhichRun),
+    Run(RunCommand, WhichRun),
     /// `quiz --sheets`, with that option's path.
     Sheets(PathBuf, QuizArguments, SheetArguments),
     Staff(StaffCommand),
 }
 
 impl Invocation {
-    /// Parses the command line. If it is invalid or asks for help, clap prints its message and exits.
-    pub(crate) fn read() -> Invocation {
-        Invocation::of(&command().get_matches()).unwrap_or_else(|error| error.exit())
-    }
-
-    pub(super) fn of(matches: &ArgMatches) -> Result<Invocation, clap::Error> {
-        Ok(match matches.subcommand() {
-            None => Invocation::Status,
-            Some(("test", test)) => Invocation::Test(
-                TestArguments::from_arg_matches(test)?,
-                TestOptions::from_arg_matches(test)?,
-                WhichCode::from_arg_matches(test)?,
-            ),
-            Some(("replay", run)) => {
-                Invocation::Replay(RunArguments::from_arg_matches(run)?, WhichRun::from_arg_matches(run)?)
-            }
-            Some(("trace", run)) => Invocation::Trace(
-                TraceArguments::from_arg_matches(run)?,
-                TraceFields::from_arg_matches(run)?,
-                WhichRun::from_arg_matches(run)?,
-            ),
-            Some(("view", run)) => {
-                Invocation::View(ViewArguments::from_arg_matches(run)?, WhichRun::from_arg_matches(run)?)
-            }
-            Some(("draw", run)) => {
-                Invocation::Draw(DrawArguments::from_arg_matches(run)?, WhichRun::from_arg_matches(run)?)
-            }
-            Some(("play", run)) => {
-                Invocation::Play(PlayArguments::from_arg_matches(run)?, WhichRun::from_arg_matches(run)?)
-            }
-            Some(("search", run)) => {
-                Invocation::Search(SearchArguments::from_arg_matches(run)?, WhichRun::from_arg_matches(run)?)
-            }
-            Some(("quiz", quiz)) => {
-                let arguments = SheetArguments::from_arg_matches(quiz)?;
+    /// Reads any command but those of `labmaintain`.
+    pub fn of(matches: &ArgMatches) -> Result<Invocation, clap::Error> {
+        let Some((name, own)) = matches.subcommand() else { return Ok(Invocation(Request::Status)) };
+        let run = |command| parsed(own).map(|which| Request::Run(command, which));
+        Ok(Invocation(match name {
+            "test" => Request::Test(parsed(own)?, parsed(own)?, parsed(own)?),
+            "replay" => run(RunCommand::Replay(parsed(own)?))?,
+            "trace" => run(RunCommand::Trace(parsed(own)?, parsed(own)?))?,
+            "view" => run(RunCommand::View(parsed(own)?))?,
+            "draw" => run(RunCommand::Draw(parsed(own)?))?,
+            "play" => run(RunCommand::Play(parsed(own)?))?,
+            "search" => run(RunCommand::Search(parsed(own)?))?,
+            "cluster" => run(real_cluster("cluster", own)?)?,
+            "torture" => run(real_cluster("torture", own)?)?,
+            "quiz" => {
+                let arguments: SheetArguments = parsed(own)?;
                 match arguments.sheets.clone() {
-                    Some(path) => Invocation::Sheets(path, QuizArguments::from_arg_matches(quiz)?, arguments),
-                    None => Invocation::Students(matches.clone()),
+                    Some(path) => Request::Sheets(path, parsed(own)?, arguments),
+                    None => Request::Students(matches.clone()),
                 }
             }
-            Some(("cluster", real)) => real_cluster("cluster", real)?,
-            Some(("torture", real)) => real_cluster("torture", real)?,
-            Some((name, _)) if StaffCommand::has_subcommand(name) => {
-                Invocation::Staff(StaffCommand::from_arg_matches(matches)?)
-            }
-            Some(_) => Invocation::Students(matches.clone()),
-        })
+            _ if StaffCommand::has_subcommand(name) => Request::Staff(parsed(matches)?),
+            _ => Request::Students(matches.clone()),
+        }))
+    }
+
+    /// The command and its code, if that is a bug or a variant.
+    pub fn on_implementation(&self) -> Option<(&RunCommand, Implementation<'_>)> {
+        let Request::Run(command, which) = &self.0 else { return None };
+        Some((command, which.implementation()?))
     }
 }
 
-fn real_cluster(command: &'static str, matches: &ArgMatches) -> Result<Invocation, clap::Error> {
+fn parsed<T: FromArgMatches>(matches: &ArgMatches) -> Result<T, clap::Error> {
+    T::from_arg_matches(matches)
+}
+
+fn real_cluster(command: &'static str, matches: &ArgMatches) -> Result<RunCommand, clap::Error> {
     let arguments = ClusterArguments::from_arg_matches(matches)?;
     // Everything from the first unknown argument onwards is passed to `labnode`.
     let late = ["--solution", "--raft", "--kv", "--bug", "--variant"];
@@ -102,12 +89,13 @@ fn real_cluster(command: &'static str, matches: &ArgMatches) -> Result<Invocatio
         let why = format!("{} must come before all other options\n", late.to_string_lossy());
         return Err(clap::Error::raw(ErrorKind::ArgumentConflict, why));
     }
-    Ok(Invocation::Real(command, arguments, WhichRun::from_arg_matches(matches)?))
+    Ok(RunCommand::Real(command, arguments))
 }
 
 /// The student kit's command line, extended with staff-only commands and options.
-pub(super) fn definition() -> clap::Command {
-    StaffCommand::augment_subcommands(command_line()).mut_subcommands(|command| {
+pub fn definition() -> clap::Command {
+    let maintenance = MAINTENANCE.map(|(name, about)| clap::Command::new(name).about(about));
+    StaffCommand::augment_subcommands(command_line()).subcommands(maintenance).mut_subcommands(|command| {
         match command.get_name() {
             "test" => WhichCode::augment_args(command),
             "quiz" => SheetArguments::augment_args(command),
@@ -127,10 +115,6 @@ pub(super) fn definition() -> clap::Command {
     })
 }
 
-fn command() -> clap::Command {
-    with_grouped_help(definition(), &STAFF_GROUPS)
-}
-
 #[derive(Debug, Subcommand)]
 pub(crate) enum StaffCommand {
     /// Grade every submission in a folder.
@@ -145,21 +129,9 @@ pub(crate) enum StaffCommand {
     /// Prepare a class's submissions for a plagiarism detector.
     #[command(long_about = similar::HELP)]
     Similar(SimilarArguments),
-    /// Run many seeds, in shards that can run on several machines.
-    #[command(long_about = sweep::HELP)]
-    Sweep(SweepArguments),
     /// Write a student kit into a new folder, or as an archive.
     #[command(long_about = release::HELP)]
     Release(ReleaseArguments),
-    /// Grade every bug in the collection and every correct variant, and record which tests catch which bugs.
-    #[command(long_about = bugs::HELP)]
-    Bugs(BugsArguments),
-    /// Report how often the tests reach the situations that each stage declares.
-    #[command(long_about = coverage::HELP)]
-    Coverage(CoverageArguments),
-    /// Regenerate the generated parts of the book: outputs, limits, hints and recorded runs.
-    #[command(long_about = refresh::HELP)]
-    Refresh(RefreshArguments),
 }
 
 #[cfg(test)]
@@ -168,52 +140,12 @@ mod tests {
     use crate::class::verdicts::grader::Layer;
 
     #[test]
-    fn every_help_screen_fits_80_columns() {
-        let names = Vec::from_iter(command().get_subcommands().map(|command| command.get_name().to_owned()));
-        for name in names.iter().map(Some).chain([None]) {
-            for flag in ["-h", "--help"] {
-                let words = ["lab"].into_iter().chain(name.map(String::as_str)).chain([flag]);
-                let help = command().try_get_matches_from(words).unwrap_err();
-                assert_eq!(help.kind(), ErrorKind::DisplayHelp);
-                for line in help.to_string().lines() {
-                    assert!(line.chars().count() <= 80, "{name:?} {flag}: {line}");
-                }
-            }
-        }
-    }
-
-    #[test]
-    fn the_common_case_of_grade_and_release_fits_one_screen() {
-        for name in ["grade", "release"] {
-            let help = command().try_get_matches_from(["lab", name, "--help"]).unwrap_err().to_string();
-            assert!(help.lines().take(23).any(|line| line.starts_with("Usage")), "{help}");
-        }
-    }
-
-    #[test]
-    fn the_help_lists_every_command_in_one_group() {
-        let help = command().render_long_help().to_string();
-        assert!(!help.contains("Other commands"), "add these commands to a group:\n{help}");
-        for command in definition().get_subcommands() {
-            let name = command.get_name();
-            assert_eq!(help.matches(&format!("\n  {name} ")).count(), 1, "{name}:\n{help}");
-        }
-        let short = command().render_help().to_string();
-        assert_eq!(
-            definition()
-                .get_subcommands()
-                .filter(|one| short.contains(&format!("\n  {} ", one.get_name())))
-                .count(),
-            6
-        );
-    }
-
-    #[test]
     fn layers_of_protection_keep_their_former_names() {
         for names in ["kernel,lint", "walls,words"] {
             let matches =
-                command().try_get_matches_from(["lab", "grade", "DIR", "--without", names]).unwrap();
-            let Ok(Invocation::Staff(StaffCommand::Grade(arguments))) = Invocation::of(&matches) else {
+                definition().try_get_matches_from(["lab", "grade", "DIR", "--without", names]).unwrap();
+            let Ok(Invocation(Request::Staff(StaffCommand::Grade(arguments)))) = Invocation::of(&matches)
+            else {
                 panic!("this is the command grade");
             };
             assert_eq!(arguments.without, [Layer::Kernel, Layer::Lint]);

@@ -2,7 +2,8 @@
 
 use lab::commands::CommandGroup;
 
-pub(super) const STAFF_GROUPS: [CommandGroup; 2] = [
+/// Each group's title and commands.
+pub const STAFF_GROUPS: [CommandGroup; 2] = [
     ("Run a course", &["release", "grade", "collect", "export", "similar"]),
     ("Maintain the tests and the book", &["bugs", "coverage", "sweep", "refresh"]),
 ];

@@ -1,5 +1,5 @@
 //! Checks import directions: no folder imports anything that the code map forbids, and no import cycle is large.
-//! In `lab`, `labnode` and `labstaff`, there is no cycle at all.
+//! In `lab`, `labnode`, `labstaff` and `labmaintain`, there is no cycle at all.
 //!
 //! Every source file of a package is parsed. A file imports another if one of its `use` lines, or a path in its code,
 //! resolves to an item defined there. Intermediate re-exports do not count.
@@ -16,7 +16,7 @@ use syn::{Item, UseTree, Visibility};
 /// The maximum number of files in an import cycle.
 const CIRCLE_MAX: usize = 3;
 
-/// The maximum number of files that `lab`, `labnode` and `labstaff` may have directly in `src`.
+/// The maximum number of files that each of those may have directly in `src`.
 const LOOSE_FILES_MAX: usize = 8;
 
 /// The kit's root folder.
@@ -49,7 +49,7 @@ fn no_large_circle_of_files_import_each_other() {
 
 #[test]
 fn the_commands_have_no_import_cycle() {
-    for package in ["lab", "labnode", "labstaff", "experiments"] {
+    for package in ["lab", "labnode", "labstaff", "labmaintain", "experiments"] {
         let imports = CRATES[package].imports();
         assert!(imports.values().any(|files| !files.is_empty()), "{package}: no import was found");
         let cycle = largest_circle(&imports);
@@ -93,9 +93,10 @@ fn nothing_names_what_the_architecture_keeps_from_it() {
         assert!(!inside.is_empty(), "{line}: there is no such folder");
         for forbidden in quoted {
             rules += 1;
+            let forbidden: Names = forbidden.split("::").map(String::from).collect();
             for module in &inside {
                 // A single-segment path may be a variable.
-                let named = module.named.iter().find(|path| path.len() > 1 && path[0] == forbidden);
+                let named = module.named.iter().find(|path| path.len() > 1 && path.starts_with(&forbidden));
                 assert!(named.is_none(), "{} names {named:?}; {line}", module.file.display());
             }
         }

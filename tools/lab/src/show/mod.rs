@@ -18,7 +18,7 @@ mod watch;
 pub mod xml;
 
 #[cfg(test)]
-mod screens;
+mod tests;
 
 pub(crate) use self::fields::fields;
 pub(crate) use self::grades::{

@@ -18,7 +18,6 @@ use crate::class::results_folder::plan::Plan;
 use crate::class::results_folder::{changes, decisions_file, ownership, results, summary_file};
 use crate::class::scores::report::Report;
 use crate::class::scores::scoring::grade_all;
-use crate::commands::sweep;
 use crate::stderr::{folded, near, say, shortened};
 
 /// The text of `cargo lab collect --help`.
@@ -46,7 +45,7 @@ Exit codes: 0 complete; 1 some seeds of a sweep failed; 2 usage error; 3 results
 pub(crate) struct CollectArguments {
     /// The folder with the results.
     #[arg(value_name = "OUT")]
-    out: PathBuf,
+    pub(crate) out: PathBuf,
     /// The table of late days and attempts, as for `cargo lab grade`. It replaces any table that the shards used.
     #[arg(long, value_name = "FILE")]
     metadata: Option<PathBuf>,
@@ -67,18 +66,13 @@ pub(crate) struct CollectArguments {
     json: bool,
 }
 
-/// Writes a summary of a results folder, provided it is complete. Returns false for a sweep with failing seeds.
-pub(crate) fn run(catalog: &Catalog, arguments: &CollectArguments) -> Result<bool, Error> {
-    let out = &arguments.out;
-    lab::os::output::check_folder(out)?;
-    if Plan::read(out)?.is_none() {
-        return sweep::collect(out)?.ok_or_else(|| no_results(arguments));
-    }
+/// Writes a summary of a results folder, provided it is complete.
+pub(crate) fn run(catalog: &Catalog, arguments: &CollectArguments) -> Result<(), Error> {
     let (plan, reports) = combine(catalog, arguments)?;
-    results::print(catalog, out, &reports, &plan, arguments.json).map(|()| true)
+    results::print(catalog, &arguments.out, &reports, &plan, arguments.json)
 }
 
-fn no_results(arguments: &CollectArguments) -> Error {
+pub(crate) fn no_results(arguments: &CollectArguments) -> Error {
     let out = arguments.out.display();
     Error::Usage(format!("there are no results of `cargo lab grade` or `cargo lab sweep` in '{out}'"))
 }

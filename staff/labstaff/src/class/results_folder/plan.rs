@@ -233,16 +233,16 @@ impl Plan {
 
 /// One shard of a class or of a sweep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Shard {
+pub struct Shard {
     /// The shard number, starting at 1.
-    pub(crate) number: usize,
+    pub number: usize,
     /// The total number of shards.
-    pub(crate) of: usize,
+    pub of: usize,
 }
 
 impl Shard {
     /// The single shard that covers everything.
-    pub(crate) const WHOLE: Shard = Shard { number: 1, of: 1 };
+    pub const WHOLE: Shard = Shard { number: 1, of: 1 };
 }
 
 impl FromStr for Shard {

@@ -16,12 +16,12 @@ pub(crate) fn among(kit: &Kit, tests: &[&Test]) -> BTreeSet<String> {
 }
 
 /// The catalogue that students get.
-pub(crate) fn released_catalog(kit: &Kit) -> Result<Catalog, Error> {
+pub fn released_catalog(kit: &Kit) -> Result<Catalog, Error> {
     Ok(Catalog::read(&released_text(kit, CATALOG)?)?)
 }
 
 /// The text of a file in the kit, without what is hidden from students.
-pub(crate) fn released_text(kit: &Kit, file: &str) -> Result<String, Error> {
+pub fn released_text(kit: &Kit, file: &str) -> Result<String, Error> {
     let path = kit.root().join(file);
     let content = fs::read(&path).map_err(|error| Error::file("read", &path, &error))?;
     let (text, _) =

@@ -10,7 +10,7 @@ use lablauncher::code::reference_of;
 use labworktree::{Overlay, below, readable};
 
 /// An overlay that replaces the student's files with the reference for some labs, with `changed` applied.
-pub(crate) fn as_students(kit: &Kit, changed: Overlay, labs: &[&Lab]) -> Result<Overlay, Error> {
+pub fn as_students(kit: &Kit, changed: Overlay, labs: &[&Lab]) -> Result<Overlay, Error> {
     let mut overlay = Overlay::default();
     for lab in labs {
         let from = kit.root().join(reference_of(lab));

@@ -6,8 +6,6 @@
 //!
 //! `plan.rs` decides what to run next, and `view.rs` how to word it.
 
-#[cfg(test)]
-mod learner;
 mod plan;
 #[cfg(test)]
 mod tests;
