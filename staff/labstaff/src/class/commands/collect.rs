@@ -18,6 +18,7 @@ use crate::class::results_folder::plan::Plan;
 use crate::class::results_folder::{changes, decisions_file, ownership, results, summary_file};
 use crate::class::scores::report::Report;
 use crate::class::scores::scoring::grade_all;
+use crate::class::verdicts::unscored::Unscored;
 use crate::stderr::{folded, near, say, shortened};
 
 /// The text of `cargo lab collect --help`.
@@ -91,7 +92,8 @@ pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result
         say(&note);
     }
     decisions_file::convert_released(out, &mut stored);
-    let unscored = results::read_all(out, &stored, |_, file| file.unscored())?;
+    let read = results::read_all(out, &stored, |_, file| (file.unscored(), file.shown.deduction.policy))?;
+    let (unscored, policies): (Vec<Unscored>, Vec<_>) = read.into_iter().unzip();
     ownership::check_inputs(out, &stored, metadata.iter().chain(adjustments).map(PathBuf::as_path))?;
     let mut plan = decide(catalog, &stored, arguments, &unscored)?;
     let reports = grade_all(&plan, &unscored)?;
@@ -100,7 +102,7 @@ pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result
     let mut notes = plan.decisions.late.removed_from(&stored.decisions.late, &authors);
     notes.extend(changes::lost_corrections(&summarized, &stored));
     if !arguments.update_policy {
-        notes.extend(other_policies(&plan, &unscored));
+        notes.extend(other_policies(&plan, &policies));
     }
     if adjustments.is_some() {
         let old = &stored.decisions;
@@ -109,7 +111,7 @@ pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result
         let mut before = grade_all(&stored, &unscored).unwrap_or_else(|_| reports.clone());
         // An adjustment may also make up for a penalty that this command adds.
         for (old, new) in before.iter_mut().zip(&reports) {
-            old.percent_off = old.percent_off.max(new.percent_off);
+            old.deduction.percent_off = old.deduction.percent_off.max(new.deduction.percent_off);
         }
         let new = &mut plan.decisions;
         new.adjusted_work =
@@ -135,11 +137,14 @@ pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result
 }
 
 /// A note if some results were graded under another policy than the plan's, as by a shard with another catalogue.
-fn other_policies(plan: &Plan, reports: &[Report]) -> Option<String> {
+fn other_policies(plan: &Plan, policies: &[Option<Policy>]) -> Option<String> {
     let policy = plan.decisions.policy?;
-    let differs =
-        |report: &&Report| report.policy.is_some_and(|own| Policy { credit: policy.credit, ..own } != policy);
-    let names: Vec<&String> = reports.iter().filter(differs).map(|report| &report.name).collect();
+    let mut names = Vec::new();
+    for (name, own) in plan.submissions.iter().zip(policies) {
+        if own.is_some_and(|own| Policy { credit: policy.credit, ..own } != policy) {
+            names.push(name);
+        }
+    }
     names.first()?;
     Some(folded(&format!(
         "note: the results of {} had another late policy. All now get the one in class-decisions.json, with {} % for a late \
@@ -154,7 +159,7 @@ fn decide(
     catalog: &Catalog,
     stored: &Plan,
     arguments: &CollectArguments,
-    unscored: &[Report],
+    unscored: &[Unscored],
 ) -> Result<Plan, Error> {
     let authors = stored.authors();
     let mut decisions = stored.decisions.clone();
@@ -170,7 +175,7 @@ fn decide(
     if arguments.update_policy {
         if !knows_late_days
             && decisions.late.is_empty()
-            && unscored.iter().any(|report| report.percent_off > 0)
+            && decisions.released_penalties.values().any(|deduction| deduction.percent_off > 0)
         {
             return Err(Error::Usage(folded(
                 "an older release did not record this folder's late days, so --update-policy needs --metadata too; \

@@ -8,7 +8,8 @@ use serde_json::json;
 
 use super::adjustments::Adjustments;
 use crate::class::roster::authors::Author;
-use crate::class::scores::report::{Report, penalty};
+use crate::class::scores::deduction::penalty;
+use crate::class::scores::report::Report;
 use crate::stderr::{folded, shortened};
 
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
@@ -45,7 +46,7 @@ struct Terms {
 
 impl Work {
     fn of(report: &Report) -> Work {
-        let files: Vec<_> = report.files.iter().map(|file| (&file.path, &file.hash)).collect();
+        let files: Vec<_> = report.facts.files.iter().map(|file| (&file.path, &file.hash)).collect();
         let mut failures = Vec::new();
         let mut points = 0;
         for test in &report.tests {
@@ -88,7 +89,7 @@ impl Terms {
                 waived.insert(weight.test.clone());
             }
         }
-        Terms { waived, percent_off: report.percent_off }
+        Terms { waived, percent_off: report.deduction.percent_off }
     }
 
     fn gain(&self, report: &Report) -> Option<String> {
@@ -181,7 +182,7 @@ impl Bases {
                 reviews.push(folded(&format!(
                     "review: {} {}. The adjustment still applies:\n{}\nRemove that row, or edit its points or its \
                      reason, and pass the table again.",
-                    row.report.name,
+                    row.report.facts.name,
                     changes.join(". It "),
                     row.quote
                 )));

@@ -14,6 +14,8 @@ use crate::class::roster::names::{is_number, letters, plain};
 use crate::class::roster::rows;
 use crate::class::scores::corrections::{Adjustment, POINTS_MAX};
 use crate::class::scores::report::Report;
+use crate::class::verdicts::facts::Facts;
+use crate::class::verdicts::unscored::Unscored;
 use crate::stderr::{folded, say};
 
 const TABLE: &str = "the adjustments";
@@ -66,12 +68,12 @@ struct Parsed {
 }
 
 impl Adjustments {
-    /// Reads the table in `file`, for the class with these authors and reports.
+    /// Reads the table in `file`, for a `class` with these authors.
     ///
     /// # Errors
     ///
     /// If a row is malformed, ambiguous, or would have no effect.
-    pub(crate) fn read(file: &Path, authors: &[Author], reports: &[Report]) -> Result<Adjustments, Error> {
+    pub(crate) fn read(file: &Path, authors: &[Author], class: &[Unscored]) -> Result<Adjustments, Error> {
         let refusal =
             |why: String| Error::Usage(folded(&format!("{}: {why}.\nNothing was changed.", file.display())));
         let table = Table::read(file)?;
@@ -81,7 +83,7 @@ impl Adjustments {
         rows::check_comments(&new.0, heading, &new.contents(&[])).map_err(refusal)?;
         let matches = match_rows(&new.0, authors).map_err(refusal)?;
         matches.check_reasons().map_err(refusal)?;
-        match &matches.unused(reports)[..] {
+        match &matches.unused(class.iter().map(|one| &one.facts))[..] {
             [] if table.rows.len() == 1 => Ok(Adjustments::default()),
             [] => Ok(new),
             unused => Err(refusal(unused.join(";\n"))),
@@ -150,7 +152,7 @@ impl Adjustments {
         let contents = self.contents(authors);
         let mut applied = Vec::new();
         for report in reports.iter().filter(|report| report.has_score()) {
-            let Some((_, adjustments)) = found.get(&report.name) else { continue };
+            let Some((_, adjustments)) = found.get(&report.facts.name) else { continue };
             for &row in adjustments.keys() {
                 applied.push(AppliedRow {
                     content: contents[&row].clone(),
@@ -165,9 +167,10 @@ impl Adjustments {
     /// A warning about each adjustment that no longer has its full effect, and about each unused row.
     pub(crate) fn warnings(&self, authors: &[Author], reports: &[Report]) -> Vec<String> {
         let limited = reports.iter().filter(|report| report.excess() != 0);
-        let limited = limited.map(|report| format!("{} is limited to {}", report.name, report.out_of()));
+        let limited =
+            limited.map(|report| format!("{} is limited to {}", report.facts.name, report.out_of()));
         let matches = match_rows(&self.0, authors).unwrap_or_default();
-        let lines = matches.unused(reports).into_iter().chain(limited);
+        let lines = matches.unused(reports.iter().map(|report| &report.facts)).into_iter().chain(limited);
         let mut warnings: Vec<String> = lines.map(|line| folded(&format!("adjustment: {line}"))).collect();
         for column in parse(&self.0).unwrap_or_default().unused_columns {
             warnings.push(folded(&format!("unused: {column}; every row applies, whatever it has there")));
@@ -204,10 +207,10 @@ impl Matches {
         Ok(())
     }
 
-    fn unused(&self, reports: &[Report]) -> Vec<String> {
-        let unscored = reports.iter().filter(|report| !report.has_score()).filter_map(|report| {
-            let (row, _) = self.found.get(&report.name)?;
-            Some(format!("{row} has no score to adjust ({})", report.status.describe()))
+    fn unused<'a>(&self, class: impl Iterator<Item = &'a Facts>) -> Vec<String> {
+        let unscored = class.filter(|facts| !facts.status.has_score()).filter_map(|facts| {
+            let (row, _) = self.found.get(&facts.name)?;
+            Some(format!("{row} has no score to adjust ({})", facts.status.describe()))
         });
         self.unmatched.iter().cloned().chain(unscored).collect()
     }

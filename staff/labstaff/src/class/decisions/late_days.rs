@@ -12,6 +12,7 @@ use crate::class::roster::matcher::{Mismatch, Roster};
 use crate::class::roster::names::{is_number, plain};
 use crate::class::roster::rows;
 use crate::class::roster::systems::canvas;
+use crate::class::scores::deduction::HandedIn;
 use crate::stderr::{folded, say};
 
 /// The numeric columns. The first is required.
@@ -28,15 +29,6 @@ const ADVICE: &str = "In the table of late days, write the submission's full nam
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(transparent)]
 pub(crate) struct LateDays(Vec<Vec<String>>);
-
-/// How late a submission was, and which attempt it was.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
-pub(crate) struct HandedIn {
-    /// Days after the deadline; a partial day counts as one.
-    pub(crate) days_late: u32,
-    /// The number of times that the student has submitted, including this attempt.
-    pub(crate) attempts: u32,
-}
 
 /// What a table says about a class.
 #[derive(Debug, Default)]

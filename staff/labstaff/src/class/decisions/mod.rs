@@ -6,6 +6,8 @@ mod gradescope_metadata;
 pub(crate) mod late_days;
 pub(crate) mod weights;
 
+use std::collections::BTreeMap;
+
 use labgrading::Policy;
 use serde::{Deserialize, Serialize};
 
@@ -13,12 +15,13 @@ use self::adjustment_bases::Bases;
 use self::adjustments::Adjustments;
 use self::late_days::LateDays;
 use self::weights::Weights;
+use super::scores::deduction::Deduction;
 use crate::stderr::folded;
 
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct Decisions {
-    /// `None` in a folder from an older release, where each result keeps the penalty that it has.
+    /// `None` in a folder from an older release.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) policy: Option<Policy>,
     /// Empty until a table is given.
@@ -29,6 +32,9 @@ pub(crate) struct Decisions {
     pub(crate) adjustments: Adjustments,
     #[serde(skip_serializing_if = "Bases::is_empty")]
     pub(crate) adjusted_work: Bases,
+    /// Older releases recorded no policy, but only each result's penalties. They apply as long as `policy` is `None`.
+    #[serde(skip)]
+    pub(crate) released_penalties: BTreeMap<String, Deduction>,
 }
 
 impl Decisions {

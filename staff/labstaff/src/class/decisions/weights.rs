@@ -8,7 +8,8 @@ use labgrading::{Catalog, Class, Credit};
 use serde::{Deserialize, Serialize};
 
 use crate::class::scores::corrections::{POINTS_MAX, Reweighted};
-use crate::class::scores::report::{Report, Score, stage_of};
+use crate::class::scores::report::Report;
+use crate::class::verdicts::unscored::{Score, Unscored, stage_of};
 use crate::stderr::folded;
 
 /// A value of `--weight`, such as `2b::backup=0`.
@@ -90,7 +91,7 @@ impl Weights {
         Weights(weights)
     }
 
-    /// Sets some weights for the class with these unscored `reports`, and keeps the others.
+    /// Sets some weights for a `class`, and keeps the others.
     ///
     /// # Errors
     ///
@@ -99,7 +100,7 @@ impl Weights {
         &mut self,
         arguments: &[WeightArgument],
         catalog: &Catalog,
-        reports: &[Report],
+        class: &[Unscored],
     ) -> Result<(), Error> {
         for (index, WeightArgument { test, change }) in arguments.iter().enumerate() {
             let refusal =
@@ -109,7 +110,7 @@ impl Weights {
             }
             let original = match self.0.remove(test) {
                 Some(weight) => weight.original,
-                None => original_points(test, catalog, reports).map_err(|why| refusal(&why))?,
+                None => original_points(test, catalog, class).map_err(|why| refusal(&why))?,
             };
             let weight = match *change {
                 Change::Points(points) => Weight { points, original, is_full: false },
@@ -121,9 +122,9 @@ impl Weights {
         Ok(())
     }
 
-    /// Applies the weights to an unscored report. Its grade must be computed afterwards.
-    pub(crate) fn apply(&self, report: &mut Report) -> Result<(), Error> {
-        let is_partial = report.policy.is_some_and(|policy| policy.credit == Credit::ShareOfSeeds)
+    /// Applies the weights to a report without corrections, whose tests gave this credit. Its grade must be computed afterwards.
+    pub(crate) fn apply(&self, report: &mut Report, graded_with: Option<Credit>) -> Result<(), Error> {
+        let is_partial = graded_with == Some(Credit::ShareOfSeeds)
             || report.tests.iter().any(|score| score.class.is_some() && score.points > Some(0));
         for (test, &Weight { points, original, is_full }) in &self.0 {
             let score = report.test(test).filter(|score| score.is_judged());
@@ -138,7 +139,7 @@ impl Weights {
                     "cannot give {} the points of {test}: an earlier release did not record the tests of a lab that was \
                      not built. Grade the class again, or run `cargo lab collect` with `--weight {test}=0` or `=default`; \
                      nothing was changed",
-                    report.name
+                    report.facts.name
                 ))));
             }
             let points = if is_full && report.has_score() {
@@ -150,7 +151,7 @@ impl Weights {
                 Error::Usage(folded(&format!(
                     "cannot compute the partial credit of {} for {test}: an earlier release did not record how \
                      many seeds passed. Waive the test, or grade the class again; nothing was changed",
-                    report.name
+                    report.facts.name
                 )))
             })?;
             rescore(report, test, (from, to), points);
@@ -160,7 +161,7 @@ impl Weights {
             0 if !report.corrections.weights.is_empty() => Err(Error::Usage(folded(&format!(
                 "with the weights {}, {} would have no points to earn",
                 self.describe(),
-                report.name
+                report.facts.name
             )))),
             _ => Ok(()),
         }
@@ -168,29 +169,30 @@ impl Weights {
 }
 
 /// The points with which a test was graded.
-fn original_points(test: &str, catalog: &Catalog, reports: &[Report]) -> Result<u32, String> {
-    let scores = Vec::from_iter(reports.iter().filter_map(|report| Some((report, report.test(test)?))));
+fn original_points(test: &str, catalog: &Catalog, class: &[Unscored]) -> Result<u32, String> {
+    let scores =
+        Vec::from_iter(class.iter().filter_map(|one| Some((&one.verdicts, one.verdicts.test(test)?))));
     let judged = scores.iter().find(|(_, score)| score.is_judged());
-    let (report, score) = judged.or(scores.first()).ok_or_else(|| no_such_test(test, catalog, reports))?;
+    let (verdicts, score) = judged.or(scores.first()).ok_or_else(|| no_such_test(test, catalog, class))?;
     if score.is_judged() {
         return Ok(score.max_points);
     }
     // Only the sum of the unjudged tests is recorded. It shows whether the catalogue still has their points.
     let points = |id: &str| catalog.test(id).map(|test| test.points);
-    let unjudged = report.tests.iter().filter(|score| !score.is_judged());
+    let unjudged = verdicts.tests.iter().filter(|score| !score.is_judged());
     let sum: Option<u32> = unjudged.map(|score| points(&score.id)).sum();
     points(test)
-        .filter(|_| sum == Some(report.not_judged.points))
+        .filter(|_| sum == Some(verdicts.not_judged.points))
         .ok_or("this test judged nobody, and its points are unknown".into())
 }
 
-fn no_such_test(name: &str, catalog: &Catalog, reports: &[Report]) -> String {
+fn no_such_test(name: &str, catalog: &Catalog, class: &[Unscored]) -> String {
     let name = name.to_lowercase();
     let mut similar = vec![name.clone()];
     if let Err(unknown) = catalog.select(&[name]) {
         similar.extend(unknown.nearest);
     }
-    match similar.iter().find(|id| reports.iter().any(|report| report.test(id).is_some())) {
+    match similar.iter().find(|id| class.iter().any(|one| one.verdicts.test(id).is_some())) {
         Some(id) => format!("these results have no such test (did you mean {id}?)"),
         None => "these results have no such test".into(),
     }

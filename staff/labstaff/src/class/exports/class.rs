@@ -61,7 +61,7 @@ impl Class {
         let requested = requested?;
         check_collected(out, &requested, name.is_none())?;
         let stale: Vec<&String> =
-            requested.iter().filter(|one| one.is_stale).map(|one| &one.report.name).collect();
+            requested.iter().filter(|one| one.is_stale).map(|one| &one.report.facts.name).collect();
         if !stale.is_empty() {
             let text = format!(
                 "note: the stored feedback of {} lacks decisions that this export has. To update it:",
@@ -69,7 +69,7 @@ impl Class {
             );
             notes.push(with_collect(&text, out));
         }
-        let policy = requested.first().and_then(|one| one.report.policy);
+        let policy = requested.first().and_then(|one| one.report.deduction.policy);
         notes.extend(policy_note(policy, catalog()?.policy, &quoted(near(out))));
         let mut exported = Vec::new();
         for one in requested {
@@ -80,13 +80,13 @@ impl Class {
     }
 
     pub(super) fn reports_by_name(&self) -> BTreeMap<&str, &Report> {
-        self.reports.iter().map(|report| (report.name.as_str(), report)).collect()
+        self.reports.iter().map(|report| (report.facts.name.as_str(), report)).collect()
     }
 }
 
 fn read_one(out: &Path, plan: &Plan, name: &str) -> Result<ResultFile, Error> {
     let why = match ResultFile::read(out, name) {
-        Some(file) if plan.accepts(name, &file.shown.input) => return Ok(file),
+        Some(file) if plan.accepts(name, &file.shown.facts.input) => return Ok(file),
         Some(_) => format!("the result of {name} is for other files or other tests; grade it again"),
         None => format!(
             "there are no complete results in {}: it is missing or damaged. `cargo lab grade` writes it",
@@ -113,8 +113,8 @@ fn check_collected(out: &Path, requested: &[Scored], is_whole_class: bool) -> Re
     };
     let mut changed = BTreeSet::new();
     for Scored { report, .. } in requested {
-        if !summarized.remove(&report.name).is_some_and(|entry| entry.matches(report)) {
-            changed.insert(&report.name);
+        if !summarized.remove(&report.facts.name).is_some_and(|entry| entry.matches(report)) {
+            changed.insert(&report.facts.name);
         }
     }
     if is_whole_class {

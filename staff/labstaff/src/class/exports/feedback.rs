@@ -38,7 +38,7 @@ pub(super) fn write(
         let entry = match graded.score() {
             Some(_) => {
                 let mut report = reports[&**name].clone();
-                report.name = student.unwrap_or(report.name);
+                report.facts.name = student.unwrap_or(report.facts.name);
                 entry(name, upload, &results::feedback_on(out, name, &report, scaling)?.self_contained())
             }
             None => Err("it has no score"),

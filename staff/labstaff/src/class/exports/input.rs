@@ -6,7 +6,9 @@ use serde::Deserialize;
 
 use crate::class::results_folder::result_file::ResultFile;
 use crate::class::scores::corrections::Corrections;
-use crate::class::scores::report::{Left, penalty, scale};
+use crate::class::scores::deduction::penalty;
+use crate::class::scores::report::scale;
+use crate::class::verdicts::facts::Left;
 
 /// The results of a submission, as written by `cargo lab grade`.
 #[derive(Debug, Deserialize)]

@@ -3,7 +3,8 @@
 use labgrading::Class;
 
 use crate::class::results_folder::details::{Details, TestDetails};
-use crate::class::scores::report::{Report, Score};
+use crate::class::scores::report::Report;
+use crate::class::verdicts::unscored::Score;
 
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Reason<'a> {

@@ -17,8 +17,9 @@ pub(super) use self::losses::{Loss, Reason, losses};
 pub(super) use self::transcript::transcript;
 use super::results_folder::details::{Details, TestDetails};
 use super::roster::systems;
-use super::scores::report::{Report, out_of, scale, stage_of};
+use super::scores::report::{Report, out_of, scale};
 use super::verdicts::hidden_seeds::FIRST as FIRST_HIDDEN;
+use super::verdicts::unscored::stage_of;
 
 /// The page's file name within the submission's folder.
 pub(crate) const FEEDBACK: &str = "index.html";
@@ -45,7 +46,7 @@ pub(crate) struct Scaling {
 
 pub(super) fn feedback(report: &Report, details: &Details, scaling: Scaling) -> Document {
     let mut blocks = vec![Block::Paragraph(report.describe())];
-    blocks.extend(report.provenance.ran_on.clone().map(Block::Paragraph));
+    blocks.extend(report.facts.provenance.ran_on.clone().map(Block::Paragraph));
     let stages = report
         .stages
         .iter()
@@ -55,7 +56,9 @@ pub(super) fn feedback(report: &Report, details: &Details, scaling: Scaling) -> 
     blocks.extend(details.unfinished.next_task(report).map(Block::Paragraph));
     let losses = if report.points.is_some() { losses(report, details) } else { Vec::new() };
     blocks.extend(report.points.and_then(|grade| account(report, grade, &losses, scaling)));
-    if report.policy.is_some_and(|policy| policy.credit == Credit::ShareOfSeeds) && !losses.is_empty() {
+    if report.deduction.policy.is_some_and(|policy| policy.credit == Credit::ShareOfSeeds)
+        && !losses.is_empty()
+    {
         blocks.push(Block::Paragraph(ON_PARTIAL_CREDIT.into()));
     }
     if details
@@ -80,7 +83,7 @@ pub(super) fn feedback(report: &Report, details: &Details, scaling: Scaling) -> 
             blocks.extend(reports(loss, details));
         }
     }
-    Document { title: format!("{}: {} points", short_name(&report.name), report.out_of()), blocks }
+    Document { title: format!("{}: {} points", short_name(&report.facts.name), report.out_of()), blocks }
 }
 
 /// The name of a submission, without the numbers and marks that a course system adds.
@@ -118,7 +121,7 @@ fn account(report: &Report, grade: u32, losses: &[Loss<'_>], scaling: Scaling) -
         rows.push(change(format!("{number}. {}", loss.title()), '-', 100 * loss.points()));
     }
     let (earned, mut deducted) = (report.earned()?, 0);
-    for penalty in report.penalties() {
+    for penalty in report.deduction.penalties() {
         let title = format!("{}: {} % of the {earned} points earned", penalty.reason, penalty.percent);
         rows.push(change(title, '-', earned * penalty.percent));
         deducted += earned * penalty.percent;

@@ -7,11 +7,11 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::class::decisions::late_days::HandedIn;
 use crate::class::decisions::weights::Weights;
+use crate::class::results_folder::result_file::ResultFile;
 use crate::class::scores::corrections::Adjustment;
+use crate::class::scores::deduction::{Deduction, HandedIn};
 use crate::class::tests::samples::{kit_file, result_with};
-use crate::class::verdicts::unscored::Verdicts;
 
 fn failed(id: &str, rule: &str, seed: u64) -> Value {
     json!({
@@ -85,8 +85,9 @@ fn weights_give_the_points_of_a_regrade_and_a_released_result_gives_its_verdicts
         let (before, weights, after) = random_result(&mut Xoshiro256PlusPlus::seed_from_u64(seed));
         let mut report = Report::deserialize(&before).unwrap();
         for (weights, expected) in [(weights, after), (Weights::default(), before)] {
-            report = Verdicts::of(&report).in_report(&report);
-            weights.apply(&mut report).unwrap();
+            let unscored = ResultFile::of(json!(report)).unwrap().unscored();
+            report = Report::of(&unscored, report.deduction);
+            weights.apply(&mut report, unscored.credit).unwrap();
             report.adjust(Vec::new());
             let mut expected = Report::deserialize(expected).unwrap();
             expected.corrections = report.corrections.clone();
@@ -103,7 +104,7 @@ fn partial_credit_without_a_count_of_seeds_is_reweighted_only_if_that_is_exact()
         let weights =
             Weights::deserialize(json!({ "2a::slow": { "original": 4, "points": points } })).unwrap();
         let mut report = Report::deserialize(&result).unwrap();
-        weights.apply(&mut report).ok().and(report.tests[0].points)
+        weights.apply(&mut report, None).ok().and(report.tests[0].points)
     });
     assert_eq!(points, [Some(0), Some(1), None]);
 }
@@ -122,8 +123,8 @@ fn the_deductions_equal_the_maximum_minus_the_grade() {
             percent_per_attempt: below(40),
         };
         let mut report = Report::deserialize(&result).unwrap();
-        weights.apply(&mut report).unwrap();
-        report.deduct(&policy, HandedIn { days_late: below(6), attempts: below(6) });
+        weights.apply(&mut report, Some(policy.credit)).unwrap();
+        report.deduction = Deduction::of(policy, HandedIn { days_late: below(6), attempts: below(6) });
         report.adjust(
             (0..below(3))
                 .map(|_| Adjustment { points: below(41) as i32 - 20, reason: "appeal".into() })

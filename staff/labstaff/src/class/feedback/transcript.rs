@@ -8,25 +8,25 @@ use crate::class::results_folder::details::{Details, TestDetails};
 use crate::class::scores::report::{Report, out_of};
 
 pub(crate) fn transcript(report: &Report, details: &Details) -> String {
-    let mut text = format!("{}\n\nstatus   {}\n", report.name, report.describe());
+    let mut text = format!("{}\n\nstatus   {}\n", report.facts.name, report.describe());
     let mut put =
         |line: std::fmt::Arguments<'_>| text.write_fmt(line).expect("writing to a String cannot fail");
-    report.provenance.ran_on.iter().for_each(|sentence| put(format_args!("         {sentence}\n")));
+    report.facts.provenance.ran_on.iter().for_each(|sentence| put(format_args!("         {sentence}\n")));
     put(format_args!("points   {}\n", report.out_of()));
     for stage in &report.stages {
         let points = out_of(stage.points, stage.max_points);
         put(format_args!("{:<7}  {points}\n", format!("  {}", stage.id.to_uppercase())));
     }
-    for file in &report.files {
+    for file in &report.facts.files {
         put(format_args!("graded   {}  {} bytes, hash {}\n", file.path, file.bytes, file.hash));
     }
-    for moved in &report.moved {
+    for moved in &report.facts.moved {
         put(format_args!("moved    {} to {}\n", moved.from, moved.path));
     }
-    for look in &report.look_at {
+    for look in &report.facts.look_at {
         put(format_args!("look at  {}:{}: {}\n", look.path, look.line, look.what));
     }
-    for left in &report.ignored {
+    for left in &report.facts.ignored {
         put(format_args!("ignored  {}: {}\n", left.path, left.why));
     }
     let rows: String =

@@ -16,9 +16,10 @@ pub(crate) use self::book::Book;
 pub(super) use self::page::is_page;
 use super::feedback::{Reason, losses};
 use super::results_folder::details::Details;
-use super::scores::report::{Report, Score};
+use super::scores::report::Report;
 use super::verdicts::control::Control;
 use super::verdicts::outcome::Status;
+use super::verdicts::unscored::Score;
 
 /// The page's file name in the results folder.
 pub(super) const PAGE: &str = "class.html";
@@ -73,7 +74,7 @@ pub(super) fn count_statuses(reports: &[Report]) -> String {
         Status::KitTrouble,
     ]
     .into_iter()
-    .map(|status| (status, reports.iter().filter(|report| report.status == status).count()))
+    .map(|status| (status, reports.iter().filter(|report| report.facts.status == status).count()))
     .filter(|(_, count)| *count > 0)
     .map(|(status, count)| match status {
         Status::Graded => format!("{count} graded"),
@@ -131,8 +132,8 @@ impl<'a> Overview<'a> {
     }
 
     pub(super) fn add(&mut self, name: &str, report: &Report, details: &Details) {
-        if report.status != Status::Graded {
-            return self.others.entry(report.status.describe()).or_default().push(name.into());
+        if report.facts.status != Status::Graded {
+            return self.others.entry(report.facts.status.describe()).or_default().push(name.into());
         }
         for test in details.tests.iter().filter(|test| !test.title.is_empty()) {
             self.titles.entry(test.id.clone()).or_insert_with(|| test.title.clone());

@@ -5,7 +5,8 @@ use std::cmp::Reverse;
 use super::excerpt::Excerpts;
 use super::{Example, Overview, PASSES, PROJECTOR_PAGE, Tally, Violations, count_statuses, tallies};
 use crate::class::feedback::{FEEDBACK, escape, html_page, short_name};
-use crate::class::scores::report::{Report, stage_of};
+use crate::class::scores::report::Report;
+use crate::class::verdicts::unscored::stage_of;
 
 /// `cargo lab release` recognizes the page by it.
 const TITLE: &str = "Class overview, for the staff only";
@@ -219,7 +220,7 @@ fn adjustments(reports: &[Report]) -> String {
     let mut rows = Vec::new();
     for report in reports {
         for adjustment in &report.corrections.adjustments {
-            let link = feedback_link(&report.name, "");
+            let link = feedback_link(&report.facts.name, "");
             rows.push(format!(
                 "<td>{link}<td class=\"count\">{:+}<td>{}",
                 adjustment.points,

@@ -27,7 +27,7 @@ pub(crate) const ONLY_LANDLOCK: &str = "without bubblewrap, only Landlock confin
 /// Prints the table of all submissions.
 pub(crate) fn show(catalog: &Catalog, reports: &[Report], out: &Path) {
     let width = |text: &str| text.chars().count();
-    let name_width = reports.iter().map(|report| width(&report.name)).max().unwrap_or(0).max(4);
+    let name_width = reports.iter().map(|report| width(&report.facts.name)).max().unwrap_or(0).max(4);
     let stages: Vec<&str> = catalog
         .stages
         .iter()
@@ -40,13 +40,13 @@ pub(crate) fn show(catalog: &Catalog, reports: &[Report], out: &Path) {
     });
     put(format_args!("{}\n", painted(STRONG, format!("{heading}  {:>7}  note", "total"))));
     for report in reports {
-        let mut line = format!("{:<name_width$}", report.name);
+        let mut line = format!("{:<name_width$}", report.facts.name);
         for stage in &report.stages {
             let points = out_of(stage.points, stage.max_points);
             write!(line, "  {points:>7}").expect("writing to a String cannot fail");
         }
         let total = out_of(report.points, report.max_points);
-        let word = match report.status {
+        let word = match report.facts.status {
             Status::Graded
                 if report.points == Some(report.max_points) && report.earned() == report.points =>
             {
@@ -57,11 +57,11 @@ pub(crate) fn show(catalog: &Catalog, reports: &[Report], out: &Path) {
         };
         put(format_args!("{line}  {total:>7}  {word}{}\n", report.short_remarks()));
     }
-    let graded = || reports.iter().filter(|report| report.status == Status::Graded);
+    let graded = || reports.iter().filter(|report| report.facts.status == Status::Graded);
     for (warning, style, count) in [
-        (NOT_SANDBOXED, BAD, graded().filter(|report| !report.protection.sandboxed).count()),
-        (NOT_PROVEN, BAD, graded().filter(|report| !report.protection.proven).count()),
-        (ONLY_LANDLOCK, DULL, graded().filter(|report| report.protection.only_walls).count()),
+        (NOT_SANDBOXED, BAD, graded().filter(|report| !report.facts.protection.sandboxed).count()),
+        (NOT_PROVEN, BAD, graded().filter(|report| !report.facts.protection.proven).count()),
+        (ONLY_LANDLOCK, DULL, graded().filter(|report| report.facts.protection.only_walls).count()),
     ] {
         if count > 0 {
             put(format_args!("\n{}\n", painted(style, format!("{warning} ({count} of {})", reports.len()))));
@@ -92,9 +92,9 @@ fn most_failed(reports: &[Report]) -> String {
 /// The names of submissions whose graded files are identical.
 fn equal(reports: &[Report]) -> Vec<Vec<&str>> {
     let mut names: BTreeMap<Vec<(&str, &str)>, Vec<&str>> = BTreeMap::new();
-    for report in reports.iter().filter(|report| !report.files.is_empty()) {
-        let files = report.files.iter().map(|file| (file.path.as_str(), file.hash.as_str())).collect();
-        names.entry(files).or_default().push(&report.name);
+    for report in reports.iter().filter(|report| !report.facts.files.is_empty()) {
+        let files = report.facts.files.iter().map(|file| (file.path.as_str(), file.hash.as_str())).collect();
+        names.entry(files).or_default().push(&report.facts.name);
     }
     names.into_values().filter(|names| names.len() > 1).collect()
 }

@@ -91,7 +91,7 @@ pub(crate) fn lost_corrections(summarized: &Summarized, plan: &Plan) -> Option<S
 /// has the earlier grades.
 pub(crate) fn compare(summarized: &Summarized, plan: &mut Plan, reports: &[Report]) {
     for (name, report) in plan.submissions.iter().zip(reports) {
-        if let Some(old) = summarized.get(&report.name).filter(|old| old.grade() != report.grade()) {
+        if let Some(old) = summarized.get(&report.facts.name).filter(|old| old.grade() != report.grade()) {
             say(&line(&plan.submitters, name, &old.grade(), &report.grade()));
         }
     }
@@ -103,7 +103,7 @@ pub(crate) fn compare(summarized: &Summarized, plan: &mut Plan, reports: &[Repor
     for former in &mut plan.former {
         former.grade = summarized[&former.submission].grade();
     }
-    let mut known: BTreeSet<String> = reports.iter().map(|report| report.name.clone()).collect();
+    let mut known: BTreeSet<String> = reports.iter().map(|report| report.facts.name.clone()).collect();
     known.extend(plan.former.iter().map(|former| former.submission.clone()));
     for (name, old) in summarized.iter().filter(|(name, _)| !known.contains(*name)) {
         plan.former.push(Former { submission: name.clone(), submitter: None, grade: old.grade() });

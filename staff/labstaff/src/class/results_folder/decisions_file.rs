@@ -14,7 +14,7 @@ use laboutput::internal::quoted;
 use serde::{Deserialize, Serialize};
 
 use super::plan::Plan;
-use super::result_file::ResultFile;
+use super::result_file::{self, ResultFile};
 use crate::class::decisions::{Decisions, override_note};
 use crate::stderr::{folded, near};
 
@@ -97,9 +97,20 @@ impl Record {
 
 /// Like [`Record::apply`], with the record in `out`, if there is one.
 pub(crate) fn apply(out: &Path, plan: &mut Plan) -> Result<Option<String>, Error> {
-    match Record::read(out)? {
-        Some(record) => record.apply(out, plan),
-        None => Ok(None),
+    let note = match Record::read(out)? {
+        Some(record) => record.apply(out, plan)?,
+        None => None,
+    };
+    read_released_penalties(out, plan);
+    Ok(note)
+}
+
+fn read_released_penalties(out: &Path, plan: &mut Plan) {
+    let Decisions { policy, released_penalties, .. } = &mut plan.decisions;
+    if policy.is_none() && released_penalties.is_empty() {
+        for name in result_file::names(out) {
+            released_penalties.extend(ResultFile::read(out, &name).map(|file| (name, file.shown.deduction)));
+        }
     }
 }
 
@@ -108,9 +119,9 @@ pub(crate) fn convert_released(out: &Path, plan: &mut Plan) {
     if plan.decisions.policy.is_some() {
         return;
     }
+    read_released_penalties(out, plan);
     let authors = plan.authors();
-    let read = |name: &str| ResultFile::read(out, name);
-    let Decisions { policy, adjustments, adjusted_work, .. } = &mut plan.decisions;
-    *policy = plan.submissions.iter().find_map(|name| read(name)?.shown.policy);
-    adjusted_work.complete(adjustments, &authors, |name| Some(read(name)?.shown));
+    let Decisions { policy, adjustments, adjusted_work, released_penalties, .. } = &mut plan.decisions;
+    *policy = plan.submissions.iter().find_map(|name| released_penalties.get(name)?.policy);
+    adjusted_work.complete(adjustments, &authors, |name| Some(ResultFile::read(out, name)?.shown));
 }

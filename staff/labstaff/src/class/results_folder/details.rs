@@ -9,10 +9,11 @@ use labtrace::report::SectionKind;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::class::scores::report::{Report, Score};
+use crate::class::scores::report::Report;
 use crate::class::verdicts::hidden_tests;
 use crate::class::verdicts::outcome::{NotBuilt, SubmissionOutcome};
 use crate::class::verdicts::unfinished::Unfinished;
+use crate::class::verdicts::unscored::{Score, Verdicts};
 
 /// The version marker of a result file.
 pub(crate) const SCHEMA: &str = "raftlab/submission/1";
@@ -145,7 +146,7 @@ pub(super) fn copy_scores(report: &Report, tests: &mut Value) {
     }
 }
 
-pub(crate) fn regressions(before: &Report, now: &Report) -> Vec<String> {
+pub(crate) fn regressions(before: &Verdicts, now: &Verdicts) -> Vec<String> {
     let earlier = |id: &str| before.test(id).and_then(|test| test.points);
     let is_lost = |test: &&Score| earlier(&test.id) > test.points && test.points.is_some();
     now.tests.iter().filter(is_lost).map(|test| test.id.clone()).collect()

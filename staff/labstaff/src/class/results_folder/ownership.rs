@@ -90,7 +90,7 @@ fn adopt_result(out: &Folder, name: &str) -> Result<(), Error> {
     let Some(details) = result.details() else { return Ok(()) };
     let ResultFile { json, shown: report, .. } = result;
     // A result under another name is a copy that someone has made.
-    if json["schema"] != details::SCHEMA || report.name != name {
+    if json["schema"] != details::SCHEMA || report.facts.name != name {
         return Ok(());
     }
     // A result with this field has everything that its feedback shows, so edits to either can be detected.

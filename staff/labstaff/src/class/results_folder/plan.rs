@@ -19,8 +19,8 @@ use crate::class::intake::submission::Submission;
 use crate::class::roster::authors::{Author, authors};
 use crate::class::roster::identity::{Submitter, Submitters};
 use crate::class::roster::matcher::Roster;
-use crate::class::scores::report::stage_of;
 use crate::class::verdicts::hidden_seeds::{Derivation, KEPT};
+use crate::class::verdicts::unscored::stage_of;
 use crate::stderr::{folded, shortened};
 
 /// The name of the file, without its extension.

@@ -9,8 +9,10 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::details::{self, Details};
+use crate::class::decisions::weights::rescore;
 use crate::class::scores::report::Report;
-use crate::class::verdicts::unscored::Verdicts;
+use crate::class::verdicts::unscored::{Unscored, Verdicts};
+use crate::folder::{entries, file_name};
 
 pub(crate) struct ResultFile {
     pub(crate) json: Value,
@@ -21,8 +23,8 @@ pub(crate) struct ResultFile {
 
 impl ResultFile {
     /// The file for a submission that has just been graded. `json` shows the report `scored`.
-    pub(crate) fn new(mut json: Value, unscored: &Report, scored: Report) -> ResultFile {
-        let verdicts = Verdicts::of(unscored);
+    pub(crate) fn new(mut json: Value, unscored: &Unscored, scored: Report) -> ResultFile {
+        let verdicts = unscored.verdicts.clone();
         json["verdicts"] = json!(verdicts);
         ResultFile { json, shown: scored, verdicts }
     }
@@ -30,18 +32,22 @@ impl ResultFile {
     /// Reads the result of the submission `name`; `None` if it is missing or unreadable.
     pub(crate) fn read(out: &Path, name: &str) -> Option<ResultFile> {
         // Unlike `from_str`, this is compiled as part of `serde_json`, which is optimized.
-        let json: Value = fs::read_to_string(out.join(format!("{name}.json"))).ok()?.parse().ok()?;
+        ResultFile::of(fs::read_to_string(out.join(format!("{name}.json"))).ok()?.parse().ok()?)
+    }
+
+    pub(crate) fn of(json: Value) -> Option<ResultFile> {
         let shown = Report::deserialize(&json).ok()?;
         let verdicts = match json.get("verdicts") {
             Some(stored) => Verdicts::deserialize(stored).ok()?,
-            None => Verdicts::of(&shown),
+            None => released_verdicts(shown.clone()),
         };
         Some(ResultFile { json, shown, verdicts })
     }
 
     /// The input of `Scoring::grade`.
-    pub(crate) fn unscored(&self) -> Report {
-        self.verdicts.in_report(&self.shown)
+    pub(crate) fn unscored(&self) -> Unscored {
+        let credit = self.shown.deduction.policy.map(|policy| policy.credit);
+        Unscored { facts: self.shown.facts.clone(), verdicts: self.verdicts.clone(), credit }
     }
 
     pub(crate) fn details(&self) -> Option<Details> {
@@ -68,4 +74,25 @@ impl ResultFile {
     pub(crate) fn text(&self) -> String {
         format!("{:#}\n", self.json)
     }
+}
+
+/// The names of the files in the folder `out` that may be results, without their extension.
+pub(super) fn names(out: &Path) -> Vec<String> {
+    let files = entries(out).unwrap_or_default();
+    files.iter().filter_map(|file| Some(file_name(file).strip_suffix(".json")?.to_owned())).collect()
+}
+
+/// Older releases stored only a report with its weights applied.
+fn released_verdicts(mut report: Report) -> Verdicts {
+    for weight in std::mem::take(&mut report.corrections.weights) {
+        rescore(&mut report, &weight.test, (weight.to, weight.from), weight.earned);
+    }
+    // They also omitted the tests of a lab that was not built, and a full waiver could credit its stage.
+    for stage in &mut report.stages {
+        if report.tests.iter().all(|test| test.stage() != stage.id) {
+            stage.points = stage.points.and(Some(0));
+        }
+    }
+    let Report { tests, stages, max_points, not_judged, .. } = report;
+    Verdicts { tests, stages, max_points, not_judged }
 }

@@ -29,6 +29,7 @@ use crate::class::scores::{doubts, unstarted};
 use crate::class::verdicts::control::Control;
 use crate::class::verdicts::hidden_seeds;
 use crate::class::verdicts::outcome::{Status, SubmissionOutcome};
+use crate::class::verdicts::unscored::Unscored;
 use crate::stderr::{folded, say, shortened};
 
 /// Removes an earlier run's summary, so that it cannot be mistaken for this run's after an interruption. With
@@ -73,7 +74,7 @@ pub(crate) fn read_all<T>(
     let (mut reports, mut missing, mut shards) = (Vec::new(), Vec::new(), BTreeSet::new());
     let _progress = Progress::new("reading the results");
     for (place, name) in plan.submissions.iter().enumerate() {
-        match ResultFile::read(out, name).filter(|file| plan.accepts(name, &file.shown.input)) {
+        match ResultFile::read(out, name).filter(|file| plan.accepts(name, &file.shown.facts.input)) {
             Some(file) => reports.push(keep(name, file)),
             None => {
                 missing.push(name);
@@ -213,7 +214,7 @@ pub(crate) fn print(
         say(&format!("\n{finding}"));
     }
     plan.notice().map(folded).into_iter().chain(warnings(out, plan, reports)).for_each(|text| say(&text));
-    match reports.iter().filter(|report| report.status == Status::KitTrouble).count() {
+    match reports.iter().filter(|report| report.facts.status == Status::KitTrouble).count() {
         0 => Ok(()),
         failed => Err(Error::Kit(format!(
             "{failed} of {} submissions failed through no fault of their own; see their results",
@@ -228,21 +229,22 @@ pub(crate) fn write(
     out: &Folder,
     plan: &Plan,
     name: &str,
-    (unscored, report): (&Report, &Report),
+    (unscored, report): (&Unscored, &Report),
     outcome: &SubmissionOutcome,
     pages: usize,
     hidden: &BTreeSet<String>,
 ) -> Result<(), Error> {
     let before = ResultFile::read(out.path(), name);
     // Another command may have graded a newer submission meanwhile, or have written a summary.
-    if !plan.accepts(name, &report.input)
-        && before.as_ref().is_some_and(|file| plan.accepts(name, &file.shown.input))
+    if !plan.accepts(name, &report.facts.input)
+        && before.as_ref().is_some_and(|file| plan.accepts(name, &file.shown.facts.input))
     {
         return Ok(());
     }
     prepare(out, false)?;
     let pages = write_pages(out, name, outcome, pages, hidden)?;
-    let regressions = before.as_ref().map(|file| details::regressions(&file.unscored(), unscored));
+    let regressions =
+        before.as_ref().map(|file| details::regressions(&file.unscored().verdicts, &unscored.verdicts));
     let json = details::to_json(report, outcome, pages, hidden, regressions.unwrap_or_default());
     save(out, name, &ResultFile::new(json, unscored, report.clone()))?;
     if let Some(stored) =
@@ -325,7 +327,7 @@ fn write_pages(
 
 /// Converts the reports of all submissions to JSON.
 fn summary(reports: &[Report], plan: &Plan) -> Value {
-    let count = |status| reports.iter().filter(|report| report.status == status).count();
+    let count = |status| reports.iter().filter(|report| report.facts.status == status).count();
     json!({
         "schema": SUMMARY_SCHEMA,
         "kit_version": env!("CARGO_PKG_VERSION"),

@@ -40,7 +40,7 @@ impl Entry {
 
     /// True if the report has the same grade, for the same files and tests.
     pub(crate) fn matches(&self, report: &Report) -> bool {
-        self.input == report.input && self.grade() == report.grade()
+        self.input == report.facts.input && self.grade() == report.grade()
     }
 }
 

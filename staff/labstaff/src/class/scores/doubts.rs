@@ -20,15 +20,15 @@ pub(crate) fn notes(plan: &Plan, out: &Path, name: &str, report: &Report) -> Vec
     let mut add = |text: String, command: String| {
         notes.push(format!(
             "{}\n{command}",
-            folded(&format!("review: {} ({}): {text}", report.name, report.out_of()))
+            folded(&format!("review: {} ({}): {text}", report.facts.name, report.out_of()))
         ));
     };
-    if report.status == Status::Skipped {
-        add(format!("skipped: {}:", report.note), regrade.in_place("cargo"));
-    } else if !report.other_versions.is_empty()
+    if report.facts.status == Status::Skipped {
+        add(format!("skipped: {}:", report.facts.note), regrade.in_place("cargo"));
+    } else if !report.facts.other_versions.is_empty()
         && report.tests.iter().any(|test| test.points < Some(test.max_points))
     {
-        let others = shortened(&report.other_versions);
+        let others = shortened(&report.facts.other_versions);
         add(
             format!(
                 "another version of a graded module was ignored: {others}. If that is the work, put it in place of the graded file, and run:"
@@ -36,10 +36,10 @@ pub(crate) fn notes(plan: &Plan, out: &Path, name: &str, report: &Report) -> Vec
             regrade.in_place("cargo"),
         );
     }
-    let is_unstarted = report.status == Status::NothingToGrade
+    let is_unstarted = report.facts.status == Status::NothingToGrade
         || report.tests.iter().any(|test| test.class == Some(Class::NotStarted));
-    if is_unstarted && !report.other_branches.is_empty() {
-        let branches = match &report.other_branches[..] {
+    if is_unstarted && !report.facts.other_branches.is_empty() {
+        let branches = match &report.facts.other_branches[..] {
             [only] if only == branches::UNKNOWN => {
                 "and the branches of its Git repository could not be checked".into()
             }
@@ -53,7 +53,7 @@ pub(crate) fn notes(plan: &Plan, out: &Path, name: &str, report: &Report) -> Vec
             regrade.in_place("cargo"),
         );
     }
-    for doubt in &report.build_doubts {
+    for doubt in &report.facts.build_doubts {
         match doubt {
             BuildDoubt::MissingModule => add(
                 "a module is missing. If its file has another name or folder in the submission, correct that, and run:".into(),
@@ -63,7 +63,7 @@ pub(crate) fn notes(plan: &Plan, out: &Path, name: &str, report: &Report) -> Vec
                 format!(
                     "it does not compile, and may need its changes to the kit's own files, which are ignored: {}. To \
                      accept them, move them into the student's module, and run:",
-                    shortened(&report.changed_kit_files)
+                    shortened(&report.facts.changed_kit_files)
                 ),
                 regrade.in_place("cargo"),
             ),
@@ -73,8 +73,8 @@ pub(crate) fn notes(plan: &Plan, out: &Path, name: &str, report: &Report) -> Vec
                 regrade.on_own_labs(report),
             ),
             BuildDoubt::NewerCompiler => {
-                let used = report.provenance.compiler.as_deref();
-                let toolchain = newer(report.students_compiler.as_deref(), used).unwrap_or_else(|| "stable".into());
+                let used = report.facts.provenance.compiler.as_deref();
+                let toolchain = newer(report.facts.students_compiler.as_deref(), used).unwrap_or_else(|| "stable".into());
                 add(
                     format!(
                         "it does not compile with Rust {}, and may need a newer compiler. Run `rustup install {toolchain}`, and then:",

@@ -6,17 +6,23 @@ use lab::Error;
 use labgrading::Policy;
 
 use super::corrections::Adjustment;
+use super::deduction::{Deduction, HandedIn};
 use super::report::Report;
-use crate::class::decisions::late_days::HandedIn;
 use crate::class::decisions::weights::Weights;
 use crate::class::results_folder::plan::Plan;
+use crate::class::verdicts::unscored::Unscored;
 
 /// The decisions of a plan, matched to its submissions.
 pub(crate) struct Scoring {
     weights: Weights,
-    /// `None` if each result keeps its penalties.
-    penalties: Option<(Policy, BTreeMap<String, HandedIn>)>,
+    penalties: Penalties,
     adjustments: BTreeMap<String, Vec<Adjustment>>,
+}
+
+enum Penalties {
+    Policy(Policy, BTreeMap<String, HandedIn>),
+    /// See [`Decisions::released_penalties`](crate::class::decisions::Decisions::released_penalties).
+    Released(BTreeMap<String, Deduction>),
 }
 
 impl Scoring {
@@ -26,8 +32,8 @@ impl Scoring {
     pub(crate) fn of(plan: &Plan) -> Result<Scoring, Error> {
         let authors = plan.authors();
         let penalties = match plan.decisions.policy {
-            Some(policy) => Some((policy, plan.decisions.late.of(&authors)?.handed_in)),
-            None => None,
+            Some(policy) => Penalties::Policy(policy, plan.decisions.late.of(&authors)?.handed_in),
+            None => Penalties::Released(plan.decisions.released_penalties.clone()),
         };
         Ok(Scoring {
             weights: plan.weights(),
@@ -36,24 +42,28 @@ impl Scoring {
         })
     }
 
-    /// The report on the submission called `name`, from one that has only its verdicts.
+    /// The report on the submission called `name`.
     ///
     /// # Errors
     ///
     /// If a result from an older release lacks what a weight needs.
-    pub(crate) fn grade(&self, name: &str, unscored: &Report) -> Result<Report, Error> {
-        let mut report = unscored.clone();
-        self.weights.apply(&mut report)?;
-        if let Some((policy, handed_in)) = &self.penalties {
-            report.deduct(policy, handed_in.get(name).copied().unwrap_or_default());
-        }
+    pub(crate) fn grade(&self, name: &str, unscored: &Unscored) -> Result<Report, Error> {
+        let deduction = match &self.penalties {
+            Penalties::Policy(policy, handed_in) => {
+                let credit = unscored.credit.unwrap_or(policy.credit);
+                Deduction::of(Policy { credit, ..*policy }, handed_in.get(name).copied().unwrap_or_default())
+            }
+            Penalties::Released(deductions) => deductions.get(name).cloned().unwrap_or_default(),
+        };
+        let mut report = Report::of(unscored, deduction);
+        self.weights.apply(&mut report, unscored.credit)?;
         report.adjust(self.adjustments.get(name).cloned().unwrap_or_default());
         Ok(report)
     }
 }
 
 /// Like [`Scoring::grade`], for all submissions of a plan.
-pub(crate) fn grade_all(plan: &Plan, unscored: &[Report]) -> Result<Vec<Report>, Error> {
+pub(crate) fn grade_all(plan: &Plan, class: &[Unscored]) -> Result<Vec<Report>, Error> {
     let scoring = Scoring::of(plan)?;
-    plan.submissions.iter().zip(unscored).map(|(name, report)| scoring.grade(name, report)).collect()
+    plan.submissions.iter().zip(class).map(|(name, unscored)| scoring.grade(name, unscored)).collect()
 }

@@ -14,7 +14,8 @@ use crate::stderr::folded;
 /// The warning, with the command that leaves those stages out; `None` if there are none, or if stages were named.
 pub(crate) fn warning(plan: &Plan, out: &Path, reports: &[Report]) -> Option<String> {
     let options = plan.asked.strip_prefix(EVERYTHING)?;
-    let graded: Vec<&Report> = reports.iter().filter(|report| report.status == Status::Graded).collect();
+    let graded: Vec<&Report> =
+        reports.iter().filter(|report| report.facts.status == Status::Graded).collect();
     let stages = graded.first()?.stages.iter().map(|stage| stage.id.as_str());
     let (unstarted, started): (Vec<&str>, Vec<&str>) =
         stages.partition(|stage| most(graded.iter().map(|report| is_unstarted(report, stage))));

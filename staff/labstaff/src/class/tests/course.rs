@@ -18,6 +18,7 @@ use crate::class::scores::report::Report;
 use crate::class::verdicts::control::{Request, Run, Verdict};
 use crate::class::verdicts::grader::Grading;
 use crate::class::verdicts::outcome::{Status, SubmissionOutcome};
+use crate::class::verdicts::unscored::Unscored;
 
 /// A folder with the submissions in `class`, the results in `out`, and `gradebook.csv`.
 pub(super) struct Course {
@@ -159,24 +160,25 @@ impl Grading for FakeGrader<'_> {
         Ok(())
     }
 
-    fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Report, SubmissionOutcome), Error> {
+    fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Unscored, SubmissionOutcome), Error> {
         self.left = self.left.checked_sub(1).ok_or(Error::Interrupted(String::new()))?;
         (self.meanwhile)();
         let outcome = SubmissionOutcome::NothingToGrade;
-        let mut report = Report::of(&self.course.catalog, self.tests, name, submission, &outcome);
+        let mut unscored = Unscored::of(&self.course.catalog, self.tests, name, submission, &outcome);
         if !submission.files.is_empty() {
-            report.status = Status::Graded;
+            unscored.facts.status = Status::Graded;
             let raft = submission.files.iter().find(|file| file.path == RAFT);
             let mut left: u32 =
                 raft.and_then(|file| String::from_utf8_lossy(&file.content).parse().ok()).unwrap_or(0);
-            for test in &mut report.tests {
+            for test in &mut unscored.verdicts.tests {
                 let points = if test.id.starts_with('2') { left.min(test.max_points) } else { 0 };
                 left -= points;
                 test.passed = Some(points > 0);
                 (test.points, test.class) = (Some(points), (points == 0).then_some(Class::NotStarted));
             }
-            for stage in &mut report.stages {
-                stage.points = report
+            for stage in &mut unscored.verdicts.stages {
+                stage.points = unscored
+                    .verdicts
                     .tests
                     .iter()
                     .filter(|test| test.id.starts_with(&stage.id))
@@ -184,6 +186,6 @@ impl Grading for FakeGrader<'_> {
                     .sum();
             }
         }
-        Ok((report, outcome))
+        Ok((unscored, outcome))
     }
 }

@@ -311,8 +311,10 @@ fn check(system: System) {
         };
         for submission in course.collect(None).unwrap().iter().filter(|report| report.points.is_some()) {
             let author = late.iter().find(|student| Some(student.points) == submission.points);
-            match days.get(&submission.name) {
-                Some(days) => assert_eq!(Some(*days), submission.points, "seed {seed}: {}", submission.name),
+            match days.get(&submission.facts.name) {
+                Some(days) => {
+                    assert_eq!(Some(*days), submission.points, "seed {seed}: {}", submission.facts.name)
+                }
                 None => assert!(!author.is_some_and(|author| is_due(author)), "seed {seed}: {author:?}"),
             }
         }

@@ -19,14 +19,15 @@ use labgrading::{Catalog, Credit, SeedRange, Test};
 use labworktree::{Overlay, WorkTree};
 
 use super::control::{self, Request, Run};
+use super::facts::Protection;
 use super::hidden_seeds::Secret;
 use super::kit_hash;
 use super::outcome::{NotBuilt, Refused, Status, SubmissionOutcome};
 use super::partial_credit::{Shares, count_seeds};
+use super::unscored::Unscored;
 use crate::class::intake::submission::Submission;
 use crate::class::overview::table;
 use crate::class::results_folder::plan::Plan;
-use crate::class::scores::report::{Protection, Report};
 use crate::stderr::say;
 
 /// A layer of protection against malicious submissions.
@@ -100,7 +101,7 @@ pub(crate) trait Grading {
     /// # Errors
     ///
     /// If the user interrupts grading. All other failures are reported as outcomes.
-    fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Report, SubmissionOutcome), Error>;
+    fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Unscored, SubmissionOutcome), Error>;
 
     /// A test's public seeds, and then its hidden ones, if any.
     fn seeds(&self, test: &Test) -> Vec<SeedRange>;
@@ -147,11 +148,11 @@ impl Grading for Grader<'_> {
         Ok(())
     }
 
-    fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Report, SubmissionOutcome), Error> {
+    fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Unscored, SubmissionOutcome), Error> {
         let outcome = self.outcome(submission)?;
-        let mut report = Report::of(self.catalog, &self.tests, name, submission, &outcome);
-        report.protection = self.protection();
-        Ok((report, outcome))
+        let mut unscored = Unscored::of(self.catalog, &self.tests, name, submission, &outcome);
+        unscored.facts.protection = self.protection();
+        Ok((unscored, outcome))
     }
 
     fn seeds(&self, test: &Test) -> Vec<SeedRange> {

@@ -4,6 +4,7 @@
 
 pub(crate) mod build_doubt;
 pub(crate) mod control;
+pub(crate) mod facts;
 pub(crate) mod grader;
 pub(crate) mod hidden_seeds;
 pub(crate) mod hidden_tests;

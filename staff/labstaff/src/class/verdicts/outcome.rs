@@ -59,6 +59,11 @@ pub(crate) enum Status {
 }
 
 impl Status {
+    /// False if exports give the submission no score.
+    pub(crate) fn has_score(self) -> bool {
+        matches!(self, Status::Graded | Status::DoesNotCompile | Status::NotAllowed)
+    }
+
     pub(crate) fn describe(self) -> &'static str {
         match self {
             Status::Graded => "graded",

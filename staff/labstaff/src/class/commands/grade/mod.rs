@@ -32,13 +32,15 @@ use crate::class::results_folder::plan::{Assignment, Plan, Shard};
 use crate::class::results_folder::result_file::ResultFile;
 use crate::class::results_folder::{ownership, results, summary_file};
 use crate::class::roster::systems;
-use crate::class::scores::report::{Provenance, Report};
+use crate::class::scores::report::Report;
 use crate::class::scores::scoring;
 use crate::class::verdicts::build_doubt::BuildDoubt;
 use crate::class::verdicts::control::{self, Control, Scope};
+use crate::class::verdicts::facts::Provenance;
 use crate::class::verdicts::grader::{Grader, Grading};
 use crate::class::verdicts::hidden_seeds::Secret;
-use crate::class::verdicts::outcome::SubmissionOutcome;
+use crate::class::verdicts::outcome::{Status, SubmissionOutcome};
+use crate::class::verdicts::unscored::Unscored;
 use crate::class::verdicts::{hidden_tests, kit_hash};
 use crate::stderr::{near, say};
 
@@ -202,7 +204,8 @@ impl<'a> Class<'a> {
             return Ok(());
         }
         let names = plan.submissions.iter().enumerate().filter(|(place, _)| plan.shard_of(*place) == shard);
-        let current = |name| results::read(out, name).filter(|report| plan.accepts(name, &report.input));
+        let current =
+            |name| results::read(out, name).filter(|report| plan.accepts(name, &report.facts.input));
         let reports = Vec::from_iter(names.filter_map(|(_, name)| current(name)));
         let requests = control::requests(arguments.control, &self.tests, &reports, |test| grader.seeds(test));
         let control = Control::perform(
@@ -239,41 +242,45 @@ impl<'a> Class<'a> {
         {
             let _lock = current.lock(out.path())?;
             if let Some(file) = ResultFile::read(out.path(), name)
-                && (&file.shown.graded_as, &file.shown.input) == (&hash, &input)
-                && file.shown.is_final()
+                && (&file.shown.facts.graded_as, &file.shown.facts.input) == (&hash, &input)
+                && file.shown.facts.status != Status::KitTrouble
             {
                 pace.find();
-                let mut report = current.scoring.grade(name, &file.unscored())?;
-                report.annotate(submission);
+                let mut unscored = file.unscored();
+                unscored.facts.annotate(submission);
+                let report = current.scoring.grade(name, &unscored)?;
                 results::tell_change(&current.plan, name, &file.shown.grade(), &report);
                 return results::update(out, name, file, &report).map(drop);
             }
         }
-        let (mut report, outcome) = match read {
+        let (mut unscored, outcome) = match read {
             Ok(submission) => {
                 if !submission.files.is_empty() {
                     grader.prepare()?;
                 }
                 pace.begin();
-                let (mut report, outcome) =
+                let (mut unscored, outcome) =
                     grader.grade(name, &submission).map_err(|error| pace.ended(error, out.path()))?;
                 let compiler = self.provenance.compiler.as_deref();
-                report.build_doubts = BuildDoubt::of(&outcome, &submission, self.arguments.code(), compiler);
-                (report, outcome)
+                unscored.facts.build_doubts =
+                    BuildDoubt::of(&outcome, &submission, self.arguments.code(), compiler);
+                (unscored, outcome)
             }
             Err(error) => {
                 let outcome = SubmissionOutcome::KitTrouble(error.to_string());
-                (Report::of(catalog, &self.tests, name, &Submission::default(), &outcome), outcome)
+                (Unscored::of(catalog, &self.tests, name, &Submission::default(), &outcome), outcome)
             }
         };
-        (report.graded_as, report.input, report.provenance) = (hash, input, self.provenance.clone());
+        unscored.facts.graded_as = hash;
+        unscored.facts.input = input;
+        unscored.facts.provenance = self.provenance.clone();
         let _lock = current.lock(out.path())?;
-        let scored = current.scoring.grade(name, &report)?;
+        let scored = current.scoring.grade(name, &unscored)?;
         results::write(
             out,
             &current.plan,
             name,
-            (&report, &scored),
+            (&unscored, &scored),
             &outcome,
             self.arguments.pages,
             &self.hidden,

@@ -152,8 +152,8 @@ fn confirm_outdating(out: &Path, earlier: &Plan, plan: &Plan, only: &str) -> Res
         *name != only
             && !changes::is_replaced_by(earlier, name, plan, only)
             && result.is_some_and(|it| {
-                earlier.accepts(name, &it.input)
-                    && !(plan.submissions.contains(name) && plan.accepts(name, &it.input))
+                earlier.accepts(name, &it.facts.input)
+                    && !(plan.submissions.contains(name) && plan.accepts(name, &it.facts.input))
             })
     };
     let outdated = Vec::from_iter(earlier.submissions.iter().filter(is_outdated));
