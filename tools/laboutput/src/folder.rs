@@ -79,11 +79,14 @@ impl Folder {
         if self.has_written(name, content) {
             return Ok(());
         }
+        self.append(&format!("{:08x} {}\n", crc32fast::hash(content), escaped(name)))
+    }
+
+    fn append(&self, lines: &str) -> Result<(), Error> {
         fs::create_dir_all(&self.path).map_err(Error::cannot("create", &self.path))?;
         let list = self.path.join(LIST);
-        let line = format!("{:08x} {}\n", crc32fast::hash(content), escaped(name));
         let file = File::options().append(true).create(true).open(&list);
-        file.and_then(|mut file| file.write_all(line.as_bytes())).map_err(Error::cannot("write", &list))
+        file.and_then(|mut file| file.write_all(lines.as_bytes())).map_err(Error::cannot("write", &list))
     }
 
     /// True if the kit has written this content under this name.
@@ -102,6 +105,35 @@ impl Folder {
         _ = list.read_new_lines(&self.path.join(LIST));
         list.checksums.get(&escaped(name)).cloned().unwrap_or_default()
     }
+}
+
+/// Writes a copy of the list as the file `name`, because `cp -r FOLDER/*` skips the list itself.
+///
+/// # Errors
+///
+/// As for [`Folder::write`].
+pub fn export_list(folder: &Folder, name: &str) -> Result<(), Error> {
+    let list = fs::read_to_string(folder.path.join(LIST)).unwrap_or_default();
+    let own = format!(" {}", escaped(name));
+    let lines: BTreeSet<&str> = list.lines().filter(|line| !line.ends_with(&own)).collect();
+    folder.write(name, lines.into_iter().flat_map(|line| [line, "\n"]).collect::<String>())
+}
+
+/// Adds the lines of the file `name`, if [`export_list`] has written it in any folder.
+///
+/// # Errors
+///
+/// If the list cannot be written.
+pub fn import_list(folder: &Folder, name: &str) -> Result<(), Error> {
+    let Ok(text) = fs::read_to_string(folder.path.join(name)) else { return Ok(()) };
+    let is_entry = |line: &str| {
+        line.split_once(' ').is_some_and(|(sum, _)| sum.len() == 8 && u32::from_str_radix(sum, 16).is_ok())
+    };
+    if folder.has_written(name, text.as_bytes()) || !text.ends_with('\n') || !text.lines().all(is_entry) {
+        return Ok(());
+    }
+    folder.append(&text)?;
+    folder.record(name, text.as_bytes())
 }
 
 impl List {

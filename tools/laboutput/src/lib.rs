@@ -19,6 +19,7 @@ pub use self::signature::Kind;
 /// For the kit's own crates. Any release may change these items.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::folder::{export_list, import_list};
     pub use crate::paths::{quoted, quoted_word, shown};
     pub use crate::rename::rename;
 }

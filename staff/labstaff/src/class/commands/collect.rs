@@ -11,11 +11,14 @@ use laboutput::internal::quoted;
 use crate::class::decisions::adjustments::Adjustments;
 use crate::class::decisions::late_days::LateDays;
 use crate::class::decisions::policy_note;
+use crate::class::decisions::setting::Setting;
 use crate::class::decisions::weights::{WeightArgument, describe_effect};
 use crate::class::overview::Book;
 use crate::class::results_folder::lock::Lock;
 use crate::class::results_folder::plan::Plan;
-use crate::class::results_folder::{changes, decisions_file, ownership, results, summary_file};
+use crate::class::results_folder::{
+    changes, conflicts, decisions_file, ownership, results, shard_tables, summary_file,
+};
 use crate::class::scores::report::Report;
 use crate::class::scores::scoring::grade_all;
 use crate::class::verdicts::unscored::Unscored;
@@ -31,7 +34,7 @@ with their shards, and writes nothing. A result for other files, options or kits
 missing. Rerun those shards: submissions that already have results are skipped.
 
 Three options change points without regrading, in this order: --weight, --metadata and --adjustments. No verdict \
-changes. Each is stored in class-decisions.json, with the late policy, and no shard replaces it. For example, this waives a \
+changes. Each is stored in class-decisions.json, with the policy, and no shard replaces it. For example, this waives a \
 test, which lowers everyone's maximum, and so can lower the grade of those who passed it:
   cargo lab collect OUT --weight 2b::backup=0
 
@@ -58,13 +61,31 @@ pub(crate) struct CollectArguments {
     /// reasons. It replaces the stored table, so a file with only the titles removes all adjustments.
     #[arg(long, value_name = "FILE")]
     adjustments: Option<PathBuf>,
-    /// Adopt the catalogue's penalties for late days and attempts. Otherwise, an assignment keeps those that it was first
-    /// graded with.
+    /// Adopt the catalogue's policy. Otherwise, an assignment keeps the one that it was first graded with. A new `credit`
+    /// needs a regrade.
     #[arg(long)]
     update_policy: bool,
     /// Print one JSON object, the content of grades.json, instead of the table.
     #[arg(long)]
     json: bool,
+}
+
+impl CollectArguments {
+    /// What the options decide.
+    fn settings(&self) -> Vec<Setting> {
+        let mut settings: Vec<Setting> =
+            self.weights.iter().map(|weight| Setting::Weight(weight.test.clone())).collect();
+        for (is_given, setting) in [
+            (self.update_policy, Setting::Policy),
+            (self.metadata.is_some(), Setting::LateDays),
+            (self.adjustments.is_some(), Setting::Adjustments),
+        ] {
+            if is_given {
+                settings.push(setting);
+            }
+        }
+        settings
+    }
 }
 
 /// Writes a summary of a results folder, provided it is complete.
@@ -92,6 +113,10 @@ pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result
         say(&note);
     }
     decisions_file::convert_released(out, &mut stored);
+    let settled = conflicts::check(out, &stored, &arguments.settings())?;
+    if metadata.is_none() {
+        shard_tables::check(out, &stored)?;
+    }
     let read = results::read_all(out, &stored, |_, file| (file.unscored(), file.shown.deduction.policy))?;
     let (unscored, policies): (Vec<Unscored>, Vec<_>) = read.into_iter().unzip();
     ownership::check_inputs(out, &stored, metadata.iter().chain(adjustments).map(PathBuf::as_path))?;
@@ -124,7 +149,7 @@ pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result
     }
     let kit = Kit::find().ok();
     let book = Book::open(catalog, kit.as_ref().map(Kit::root));
-    results::conclude(&ownership::open(out)?, &mut plan, &summarized, &book, &reports)?;
+    results::conclude(&ownership::open(out)?, &mut plan, &summarized, &book, &reports, &settled)?;
     if !weights.is_empty() {
         // The new tables apply to both sides of the comparison, so that it shows only the effect of the weights.
         let mut unweighted = plan.clone();

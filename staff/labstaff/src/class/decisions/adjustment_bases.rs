@@ -36,12 +36,14 @@ struct Work {
     points: u32,
 }
 
-/// The other decisions that can return lost points to a student.
+/// The other decisions that can change what an adjustment achieves.
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
 struct Terms {
     /// The waived tests in which the submission had lost points.
     waived: BTreeSet<String>,
     percent_off: u32,
+    /// The points after weights and penalties. Older releases did not record them.
+    before_adjustments: Option<u32>,
 }
 
 impl Work {
@@ -89,7 +91,20 @@ impl Terms {
                 waived.insert(weight.test.clone());
             }
         }
-        Terms { waived, percent_off: report.deduction.percent_off }
+        let percent_off = report.deduction.percent_off;
+        Terms {
+            waived,
+            percent_off,
+            before_adjustments: report.earned().map(|points| points - penalty(points, percent_off)),
+        }
+    }
+
+    /// A deduction of all points, as for misconduct, should probably still take all of them.
+    fn escape(&self, report: &Report) -> Option<String> {
+        let sum: i64 = report.corrections.adjustments.iter().map(|one| i64::from(one.points)).sum();
+        let was_zero = i64::from(self.before_adjustments?) + sum <= 0;
+        (was_zero && report.points > Some(0))
+            .then(|| format!("had no points left when it was adjusted, and now has {}", report.out_of()))
     }
 
     fn gain(&self, report: &Report) -> Option<String> {
@@ -164,7 +179,9 @@ impl Bases {
         for row in table.applied(authors, &reports) {
             let cells = row.content.cells;
             let basis = bases.entry(cells.clone()).or_insert(Basis { row: cells, ..Basis::default() });
-            basis.terms.get_or_insert_with(|| Terms::of(row.report));
+            let now = Terms::of(row.report);
+            let terms = basis.terms.get_or_insert_with(|| now.clone());
+            terms.before_adjustments = terms.before_adjustments.or(now.before_adjustments);
         }
         self.0 = bases.into_values().collect();
     }
@@ -177,7 +194,13 @@ impl Bases {
             let Some(then) = stored.get(&row.content.cells) else { continue };
             let mut changes = Vec::new();
             changes.extend(then.work.as_ref().and_then(|work| work.change(row.report)));
-            changes.extend(then.terms.as_ref().and_then(|terms| terms.gain(row.report)));
+            if let Some(terms) = &then.terms {
+                changes.extend(if row.points > 0 {
+                    terms.gain(row.report)
+                } else {
+                    terms.escape(row.report)
+                });
+            }
             if !changes.is_empty() {
                 reviews.push(folded(&format!(
                     "review: {} {}. The adjustment still applies:\n{}\nRemove that row, or edit its points or its \

@@ -6,7 +6,8 @@ use std::path::Path;
 use lab::Error;
 use serde::{Deserialize, Serialize};
 
-use super::late_days::{rows_of, submissions_of, whole};
+use super::late_days::whole;
+use super::matching::{Row, matched, rows_of, submissions_of};
 use crate::class::roster::authors::Author;
 use crate::class::roster::csv::{Table, heading};
 use crate::class::roster::matcher::Roster;
@@ -50,6 +51,7 @@ struct Matches {
 pub(super) struct AppliedRow<'a> {
     pub(crate) content: rows::Content,
     pub(crate) quote: String,
+    pub(super) points: i32,
     pub(crate) report: &'a Report,
 }
 
@@ -147,16 +149,26 @@ impl Adjustments {
         contents
     }
 
+    pub(super) fn rows<'a>(&self, authors: &'a [Author]) -> Vec<Row<'a>> {
+        let Ok(parsed) = parse(&self.0) else { return Vec::new() };
+        let mut first_rows = BTreeMap::new();
+        for (&first, own) in &parsed.adjustments {
+            first_rows.extend(own.keys().map(|&row| (row, first)));
+        }
+        matched((TABLE, &self.0), &parsed.people, &self.contents(authors), |row| first_rows[&row], authors)
+    }
+
     pub(super) fn applied<'a>(&self, authors: &[Author], reports: &'a [Report]) -> Vec<AppliedRow<'a>> {
         let found = match_rows(&self.0, authors).unwrap_or_default().found;
         let contents = self.contents(authors);
         let mut applied = Vec::new();
         for report in reports.iter().filter(|report| report.has_score()) {
             let Some((_, adjustments)) = found.get(&report.facts.name) else { continue };
-            for &row in adjustments.keys() {
+            for (&row, adjustment) in adjustments {
                 applied.push(AppliedRow {
                     content: contents[&row].clone(),
                     quote: rows::quote(TABLE, &self.0, row),
+                    points: adjustment.points,
                     report,
                 });
             }

@@ -6,12 +6,12 @@ use std::path::Path;
 use lab::Error;
 use serde::{Deserialize, Serialize};
 
+use super::matching::{Row, matched, rows_of, submissions_of};
 use crate::class::roster::authors::Author;
 use crate::class::roster::csv::{Table, heading};
-use crate::class::roster::matcher::{Mismatch, Roster};
-use crate::class::roster::names::{is_number, plain};
+use crate::class::roster::matcher::Roster;
+use crate::class::roster::names::plain;
 use crate::class::roster::rows;
-use crate::class::roster::systems::canvas;
 use crate::class::scores::deduction::HandedIn;
 use crate::stderr::{folded, say};
 
@@ -98,6 +98,14 @@ impl LateDays {
         self.0.is_empty()
     }
 
+    /// The rows that have late days or attempts.
+    pub(super) fn rows<'a>(&self, authors: &'a [Author]) -> Vec<Row<'a>> {
+        let Ok((people, numbers, _)) = people_in(&self.0) else { return Vec::new() };
+        let mut contents = contents(&self.0, authors);
+        contents.retain(|row, _| numbers[row] != Some(HandedIn::default()));
+        matched((TABLE, &self.0), &people, &contents, |row| row, authors)
+    }
+
     /// Looks up the submissions of these authors in the table.
     ///
     /// # Errors
@@ -152,26 +160,6 @@ impl LateDays {
         let handed_in = found.into_iter().filter_map(|(name, numbers)| Some((name, numbers?))).collect();
         Ok(Matches { handed_in, unused: rows.chain(unread).collect(), by_id, only_names })
     }
-}
-
-/// The row of each author in a table of the staff's, and whether it was matched by an ID that no name confirms.
-pub(crate) fn rows_of(people: &Roster, authors: &[Author]) -> Vec<(Result<usize, Mismatch>, bool)> {
-    let downloaded = canvas::with_certain_user(authors.iter().map(|author| &*author.submission));
-    let accept = |(Author { submission, .. }, row): (&Author, _)| match row {
-        Ok(row) | Err(Mismatch::Unconfirmed(row))
-            if !people.has_name(row) && (downloaded.contains(&**submission) || is_number(submission)) =>
-        {
-            (Ok(row), true)
-        }
-        other => (other, false),
-    };
-    authors.iter().zip(people.find(authors)).map(accept).collect()
-}
-
-/// The submission of each row that certainly has one.
-pub(super) fn submissions_of(people: &Roster, authors: &[Author]) -> BTreeMap<usize, String> {
-    let rows = authors.iter().zip(rows_of(people, authors));
-    rows.filter_map(|(author, (row, _))| Some((row.ok()?, author.submission.clone()))).collect()
 }
 
 fn contents(rows: &[Vec<String>], authors: &[Author]) -> rows::Contents {

@@ -15,7 +15,7 @@ use crate::stderr::folded;
 /// A value of `--weight`, such as `2b::backup=0`.
 #[derive(Clone, Debug)]
 pub(crate) struct WeightArgument {
-    test: String,
+    pub(crate) test: String,
     change: Change,
 }
 
@@ -67,17 +67,14 @@ impl Weights {
         self.0.contains_key(test)
     }
 
-    /// The weights in command-line syntax.
+    /// Each test, and its weight in command-line syntax.
+    pub(super) fn values(&self) -> impl Iterator<Item = (&str, String)> {
+        let value = |weight: &Weight| if weight.is_full { "full".into() } else { weight.points.to_string() };
+        self.0.iter().map(move |(test, weight)| (test.as_str(), value(weight)))
+    }
+
     pub(crate) fn describe(&self) -> String {
-        let mut weights = Vec::new();
-        for (test, weight) in &self.0 {
-            weights.push(if weight.is_full {
-                format!("{test}=full")
-            } else {
-                format!("{test}={}", weight.points)
-            });
-        }
-        weights.join(", ")
+        self.values().map(|(test, value)| format!("{test}={value}")).collect::<Vec<_>>().join(", ")
     }
 
     /// The weights of the tests that have these `points` in the catalogue.

@@ -9,9 +9,10 @@ use laboutput::internal::quoted;
 
 use super::input::Graded;
 use crate::class::decisions::policy_note;
+use crate::class::results_folder::changes::SET_ASIDE;
 use crate::class::results_folder::plan::Plan;
 use crate::class::results_folder::result_file::ResultFile;
-use crate::class::results_folder::{decisions_file, results, summary_file};
+use crate::class::results_folder::{conflicts, decisions_file, results, shard_tables, summary_file};
 use crate::class::scores::report::Report;
 use crate::class::scores::scoring::Scoring;
 use crate::stderr::{folded, near, shortened};
@@ -39,6 +40,8 @@ impl Class {
     pub(super) fn read(out: &Path, name: Option<&str>) -> Result<Class, Error> {
         let mut plan = Plan::read(out)?.unwrap_or_default();
         let mut notes: Vec<String> = decisions_file::apply(out, &mut plan)?.into_iter().collect();
+        conflicts::check(out, &plan, &[])?;
+        shard_tables::check(out, &plan)?;
         // Result files can be exported without their plan, and then keep their grades.
         let scoring = if plan.submissions.is_empty() { None } else { Some(Scoring::of(&plan)?) };
         let read = |name: &str| score(scoring.as_ref(), name, read_one(out, &plan, name)?);
@@ -60,6 +63,9 @@ impl Class {
         };
         let requested = requested?;
         check_collected(out, &requested, name.is_none())?;
+        if name.is_none() && scoring.is_some() {
+            check_planned(out, &plan)?;
+        }
         let stale: Vec<&String> =
             requested.iter().filter(|one| one.is_stale).map(|one| &one.report.facts.name).collect();
         if !stale.is_empty() {
@@ -71,10 +77,14 @@ impl Class {
         }
         let policy = requested.first().and_then(|one| one.report.deduction.policy);
         notes.extend(policy_note(policy, catalog()?.policy, &quoted(near(out))));
+        let others = reports.len();
         let mut exported = Vec::new();
         for one in requested {
             exported.push(one.graded);
             reports.push(one.report);
+        }
+        if let Some(reason) = results::unsettled(out, &plan, &reports[others..]).into_iter().next() {
+            return Err(Error::Usage(reason));
         }
         Ok(Class { plan, exported, reports, notes })
     }
@@ -130,6 +140,22 @@ fn check_collected(out: &Path, requested: &[Scored], is_whole_class: bool) -> Re
         shortened(&changed)
     );
     Err(Error::Usage(with_collect(&text, out)))
+}
+
+/// Refuses to leave out a result, as after copying two sections' folders together.
+fn check_planned(out: &Path, plan: &Plan) -> Result<(), Error> {
+    let names = results::unplanned(out, plan)?;
+    if names.is_empty() {
+        return Ok(());
+    }
+    let files: String = names.iter().map(|name| format!("\n    {name}.json")).collect();
+    let text = format!(
+        "the results of {} would be left out, because the last run of `cargo lab grade` had no such submission. If they \
+         count, put all submissions in one folder, and grade that. Otherwise, move these files to {}:",
+        shortened(&names),
+        near(&out.join(SET_ASIDE)).display()
+    );
+    Err(Error::Usage(folded(&text) + &files))
 }
 
 fn with_collect(text: &str, out: &Path) -> String {

@@ -1,6 +1,6 @@
 //! `--feedback`: an archive with each student's feedback, for the bulk upload of Canvas or Moodle.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use lab::Error;
@@ -23,7 +23,7 @@ pub(super) fn write(
     file: &Path,
     out: &Path,
     class: &Class,
-    students: &BTreeMap<String, Vec<String>>,
+    (students, left_out): (&BTreeMap<String, Vec<String>>, &BTreeSet<String>),
     scaling: Scaling,
     summary: &mut Summary,
 ) -> Result<(), Error> {
@@ -36,6 +36,7 @@ pub(super) fn write(
         let student = students.get(name).map(|names| names.join("; "));
         let upload = plan.assignment.as_ref().and_then(|assignment| assignment.uploads.get(name));
         let entry = match graded.score() {
+            _ if left_out.contains(name) => Err("the table of names leaves it out"),
             Some(_) => {
                 let mut report = reports[&**name].clone();
                 report.facts.name = student.unwrap_or(report.facts.name);

@@ -59,6 +59,8 @@ pub(super) struct Filled {
     pub(super) maximum: f64,
     /// The names of the students, by submission.
     pub(super) students: BTreeMap<String, Vec<String>>,
+    /// The submissions to which the table of names gives no student.
+    pub(super) left_out: BTreeSet<String>,
 }
 
 fn parse_maximum(text: &str) -> Result<f64, String> {
@@ -159,7 +161,11 @@ fn fill(
     summary.totals =
         format!("{filled} filled, {skipped} skipped, {replaced} replaced, {unmatched} unmatched");
     table.replace_by_line(rows);
-    Ok(Filled { table: table.to_bytes(), maximum, students })
+    let mut left_out: BTreeSet<String> = class.iter().map(|graded| graded.name.clone()).collect();
+    for author in authors {
+        left_out.remove(&author.submission);
+    }
+    Ok(Filled { table: table.to_bytes(), maximum, students, left_out })
 }
 
 /// The students below the row of titles.

@@ -15,7 +15,7 @@ mod junit;
 mod prairielearn;
 mod summary;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
@@ -138,6 +138,7 @@ pub(crate) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), E
     summary.totals = format!("{} exported, {scaled} scaled, {skipped} skipped", graded.len() - skipped);
     let mut scaling = Scaling { maximum: None, is_integral: matches!(arguments.format, Format::Classroom50) };
     let mut students = BTreeMap::new();
+    let mut left_out = BTreeSet::new();
     let output = match arguments.format {
         Format::Gradescope => pretty(&gradescope::results(&graded[0])),
         Format::Prairielearn => pretty(&prairielearn::results(&graded[0])),
@@ -147,11 +148,12 @@ pub(crate) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), E
         Format::Canvas => {
             let filled = gradebook::filled(&arguments.gradebook, class.plan.clone(), graded, &mut summary)?;
             (scaling.maximum, students) = (Some(filled.maximum), filled.students);
+            left_out = filled.left_out;
             filled.table
         }
     };
     if let Some(file) = &arguments.feedback {
-        feedback::write(file, &arguments.out, &class, &students, scaling, &mut summary)?;
+        feedback::write(file, &arguments.out, &class, (&students, &left_out), scaling, &mut summary)?;
     }
     Ok((output, summary.to_string()))
 }

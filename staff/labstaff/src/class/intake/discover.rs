@@ -21,8 +21,8 @@ use crate::stderr::{folded, say};
 
 /// The staff's folders. They are excluded from the tree in which submissions are built, so that a submission cannot
 /// include the answers. The reference for each lab is also excluded, unless submissions run on it.
-const LEFT_OUT: [&str; 5] =
-    ["staff/answers", "staff/bugs", "staff/examples", "staff/steps", "staff/variants"];
+const LEFT_OUT: [&str; 6] =
+    ["staff/answers", "staff/bugs", "staff/examples", "staff/notes", "staff/steps", "staff/variants"];
 
 /// The maximum length of a submission name, in bytes. Files named after it need room for their extensions.
 const NAME_MAX: usize = 200;

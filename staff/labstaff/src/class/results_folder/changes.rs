@@ -14,14 +14,13 @@ use laboutput::Folder;
 use super::ownership::{diagrams, result_files};
 use super::plan::{Former, Plan};
 use super::summary_file::Summarized;
-use crate::class::roster::authors::{Author, authors};
+use crate::class::roster::authors::{Author, Successors, authors};
 use crate::class::roster::identity::{Submitter, Submitters};
-use crate::class::roster::systems::canvas;
 use crate::class::scores::report::Report;
 use crate::stderr::{folded, near, say};
 
 /// The subfolder for results without a submission. No submission's name starts with a dot.
-pub(super) const SET_ASIDE: &str = ".earlier-results";
+pub(crate) const SET_ASIDE: &str = ".earlier-results";
 
 /// The grades under the `earlier` plan whose authors no longer have that submission in `plan`. `grade_of` returns a
 /// submission's stored grade.
@@ -119,14 +118,11 @@ pub(crate) fn line(submitters: &Submitters, submission: &str, old: &str, new: &s
 fn lines(plan: &Plan, grades: impl Iterator<Item = String>) -> Vec<String> {
     let grades: BTreeMap<&String, String> = plan.submissions.iter().zip(grades).collect();
     let (current, mut lines) = (plan.authors(), Vec::new());
-    let certain = canvas::with_certain_user(plan.submissions.iter().map(String::as_str));
+    let all = Successors::among(&current);
     for Former { submission, submitter, grade } in &plan.former {
         let submitters = submitter.iter().map(|one| (submission.clone(), vec![one.clone()])).collect();
         let author = &authors(std::slice::from_ref(submission), &submitters)[0];
-        let is_from_canvas = canvas::generated(submission).is_some();
-        let is_certain = |other: &Author| is_from_canvas && certain.contains(&*other.submission);
-        let successors =
-            Vec::from_iter(current.iter().filter(|other| is_same_student(author, other, is_certain(other))));
+        let successors: Vec<&Author> = all.of(author).into_iter().map(|place| &current[place]).collect();
         if successors.is_empty() {
             lines.push(describe(std::slice::from_ref(author), submission, grade, "no submission"));
         }
@@ -141,25 +137,11 @@ fn lines(plan: &Plan, grades: impl Iterator<Item = String>) -> Vec<String> {
 
 /// True if the submission `old` of the `earlier` plan is gone, and its students have handed in `new` instead.
 pub(crate) fn is_replaced_by(earlier: &Plan, old: &String, plan: &Plan, new: &str) -> bool {
-    let successors = authors(&[new.into()], &plan.submitters);
-    let has_successor =
-        |author: &Author| successors.iter().any(|other| is_same_student(author, other, false));
+    let new = authors(&[new.into()], &plan.submitters);
+    let successors = Successors::among(&new);
+    let has_successor = |author: &Author| !successors.of(author).is_empty();
     !plan.submissions.contains(old)
         && authors(std::slice::from_ref(old), &earlier.submitters).iter().all(has_successor)
-}
-
-/// True if the IDs of two authors agree. A number from a file name counts only if the names agree too, or if it
-/// `is_certain` to be a user's.
-fn is_same_student(one: &Author, other: &Author, is_certain: bool) -> bool {
-    let (old, new) = (&one.identity, &other.identity);
-    let matches = Vec::from_iter(old.ids.iter().filter_map(|(kind, id)| Some(new.ids.get(kind)? == id)));
-    // The most reliable kind of ID comes first.
-    match matches.first() {
-        Some(&is_equal) => {
-            is_equal && (is_certain || old.name == new.name || !(old.needs_name || new.needs_name))
-        }
-        None => one.submission == other.submission,
-    }
 }
 
 fn describe(authors: &[Author], submission: &str, old: &str, new: &str) -> String {

@@ -2,6 +2,9 @@
 //!
 //! They have a file of their own, which no shard writes, so copying a shard's results into the folder cannot replace
 //! them. The plan in `class.json` has the same fields, as defaults.
+//!
+//! Copying a whole results folder does replace that file. So each version of it is also kept under a unique name, and lists its
+//! predecessors, like a Git commit. `conflicts.rs` finds the copies that the file does not list.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -9,6 +12,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use lab::Error;
+use labgrading::bytes_hash;
 use laboutput::Folder;
 use laboutput::internal::quoted;
 use serde::{Deserialize, Serialize};
@@ -18,7 +22,7 @@ use super::result_file::{self, ResultFile};
 use crate::class::decisions::{Decisions, override_note};
 use crate::stderr::{folded, near};
 
-/// The name of the file, without its extension.
+/// The name of the file, without its extension, and of the folder with its copies.
 pub(crate) const DECISIONS: &str = "class-decisions";
 
 /// The version marker of the file.
@@ -32,15 +36,21 @@ pub(crate) struct Record {
     stages: Option<BTreeSet<String>>,
     #[serde(flatten)]
     pub(crate) decisions: Decisions,
+    /// The names of the copies that it supersedes, and last its own. Older releases wrote none.
+    #[serde(default)]
+    pub(super) copies: Vec<String>,
 }
 
 impl Record {
     /// Reads the record in the results folder `out`; `None` if it has none.
     pub(crate) fn read(out: &Path) -> Result<Option<Record>, Error> {
-        let file = out.join(format!("{DECISIONS}.json"));
-        let content = match fs::read(&file) {
+        Record::read_file(&out.join(format!("{DECISIONS}.json")))
+    }
+
+    pub(super) fn read_file(file: &Path) -> Result<Option<Record>, Error> {
+        let content = match fs::read(file) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            read => read.map_err(|error| Error::file("read", &file, &error))?,
+            read => read.map_err(|error| Error::file("read", file, &error))?,
         };
         let why = match serde_json::from_slice::<Record>(&content) {
             Ok(record) if record.schema == SCHEMA => return Ok(Some(record)),
@@ -50,16 +60,37 @@ impl Record {
         Err(Error::Usage(folded(&format!(
             "cannot read {}: {why}.\nIt has the assignment's late days, weights and adjustments. Restore it, or move it \
              away and pass them to `cargo lab collect` again.",
-            near(&file).display()
+            near(file).display()
         ))))
     }
 
-    /// Records the decisions of `plan`.
-    pub(crate) fn write(out: &Folder, plan: &Plan) -> Result<(), Error> {
-        let record =
-            Record { schema: SCHEMA.into(), stages: plan.stages(), decisions: plan.decisions.clone() };
-        let text = serde_json::to_string_pretty(&record).expect("it is plain data");
-        Ok(out.write(&format!("{DECISIONS}.json"), text + "\n")?)
+    /// Records the decisions of `plan`. They also supersede the `settled` copies.
+    pub(crate) fn write(out: &Folder, plan: &Plan, settled: &[String]) -> Result<(), Error> {
+        let mut copies = Record::read(out.path())?.map(|earlier| earlier.copies).unwrap_or_default();
+        copies.extend_from_slice(settled);
+        let mut record = Record {
+            schema: SCHEMA.into(),
+            stages: plan.stages(),
+            decisions: plan.decisions.clone(),
+            copies,
+        };
+        let last = record.copies.last().map(|name| out.path().join(DECISIONS).join(name));
+        let is_changed = last.and_then(|file| fs::read_to_string(file).ok()) != Some(record.text());
+        // The hash covers the list, so a decision that is made again gets another name.
+        let name = format!("{}-{}.json", record.copies.len() + 1, bytes_hash(record.text().as_bytes()));
+        if is_changed {
+            record.copies.push(name.clone());
+        }
+        // In the other order, an interruption would leave a copy that is not listed.
+        out.write(&format!("{DECISIONS}.json"), record.text())?;
+        if is_changed {
+            out.write(&format!("{DECISIONS}/{name}"), record.text())?;
+        }
+        Ok(())
+    }
+
+    fn text(&self) -> String {
+        serde_json::to_string_pretty(self).expect("it is plain data") + "\n"
     }
 
     /// The decisions that apply if `plan` has the defaults.
@@ -97,12 +128,29 @@ impl Record {
 
 /// Like [`Record::apply`], with the record in `out`, if there is one.
 pub(crate) fn apply(out: &Path, plan: &mut Plan) -> Result<Option<String>, Error> {
-    let note = match Record::read(out)? {
+    let record = Record::read(out)?;
+    let note = match &record {
         Some(record) => record.apply(out, plan)?,
         None => None,
     };
+    read_released_credit(out, record.as_ref(), plan);
     read_released_penalties(out, plan);
     Ok(note)
+}
+
+/// Releases that wrote no copies graded with the catalogue's `credit`, whichever they had recorded.
+pub(crate) fn read_released_credit(out: &Path, record: Option<&Record>, plan: &mut Plan) {
+    if record.is_some_and(|record| !record.copies.is_empty()) {
+        return;
+    }
+    let credit = plan.submissions.iter().find_map(|name| {
+        let report = ResultFile::read(out, name)?.shown;
+        let stages = report.stages.into_iter().map(|stage| stage.id).collect();
+        if plan.lacks_all(Some(&stages)) { None } else { Some(report.deduction.policy?.credit) }
+    });
+    if let (Some(policy), Some(credit)) = (&mut plan.decisions.policy, credit) {
+        policy.credit = credit;
+    }
 }
 
 fn read_released_penalties(out: &Path, plan: &mut Plan) {
@@ -116,12 +164,11 @@ fn read_released_penalties(out: &Path, plan: &mut Plan) {
 
 /// Adds the decisions that older releases recorded only in the results.
 pub(crate) fn convert_released(out: &Path, plan: &mut Plan) {
-    if plan.decisions.policy.is_some() {
-        return;
-    }
     read_released_penalties(out, plan);
+    plan.remember_students();
     let authors = plan.authors();
     let Decisions { policy, adjustments, adjusted_work, released_penalties, .. } = &mut plan.decisions;
-    *policy = plan.submissions.iter().find_map(|name| released_penalties.get(name)?.policy);
+    *policy =
+        policy.or_else(|| plan.submissions.iter().find_map(|name| released_penalties.get(name)?.policy));
     adjusted_work.complete(adjustments, &authors, |name| Some(ResultFile::read(out, name)?.shown));
 }

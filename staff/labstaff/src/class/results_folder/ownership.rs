@@ -1,7 +1,7 @@
 //! Decides which files in a results folder are the kit's.
 //!
-//! The folder's list is authoritative. Earlier releases wrote no list, and merging the folders of several shards keeps
-//! only one. In both cases, the results themselves say which files belong to them.
+//! The folder's list is authoritative. Each shard also writes a copy of it that `cp -r FOLDER/*` does not skip. Earlier releases
+//! wrote neither, so there the results themselves say which files belong to them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,12 +9,14 @@ use std::path::{Path, PathBuf};
 use lab::Error;
 use lab::os::output::resolved;
 use laboutput::Folder;
+use laboutput::internal::{export_list, import_list};
 use serde_json::Value;
 
 use super::decisions_file::{self, DECISIONS};
 use super::details;
-use super::plan::{PLAN, Plan};
-use super::result_file::ResultFile;
+use super::plan::{PLAN, Plan, shard_files};
+use super::result_file::{self, ResultFile};
+use super::shard_tables;
 use crate::class::feedback::{FEEDBACK, Scaling, feedback, transcript};
 use crate::class::overview;
 use crate::class::verdicts::control;
@@ -26,6 +28,8 @@ pub(crate) const SUMMARY: &str = "grades";
 
 /// The version marker of the summary.
 pub(super) const SUMMARY_SCHEMA: &str = "raftlab/class/1";
+
+const LIST_EXTENSION: &str = "files";
 
 /// The files that every result has: its data, its transcript, and its feedback page.
 pub(super) fn result_files(name: &str) -> [String; 3] {
@@ -67,6 +71,9 @@ pub(crate) fn check_inputs<'a>(
 pub(crate) fn open(path: &Path) -> Result<Folder, Error> {
     let out = Folder::new(path);
     let Some(plan) = Plan::read(path)? else { return Ok(out) };
+    for name in shard_files(path, LIST_EXTENSION) {
+        import_list(&out, &name)?;
+    }
     adopt(&out, &format!("{PLAN}.json"), |_| true)?;
     // A shard's plan may have been copied over the listed one.
     out.record(&format!("{PLAN}.json"), plan.text().as_bytes())?;
@@ -76,10 +83,20 @@ pub(crate) fn open(path: &Path) -> Result<Folder, Error> {
     for shard in 1..=plan.shards {
         adopt(&out, &control::file_name(shard), |bytes| has_schema(bytes, &[control::SCHEMA]))?;
     }
-    for file in entries(path)?.iter().map(|file| file_name(file)).filter(|file| !out.is_listed(file)) {
-        file.strip_suffix(".json").iter().try_for_each(|name| adopt_result(&out, name))?;
+    for name in shard_files(path, shard_tables::EXTENSION) {
+        adopt(&out, &name, |bytes| has_schema(bytes, &[shard_tables::SCHEMA]))?;
+    }
+    for name in result_file::names(path) {
+        if !out.is_listed(&format!("{name}.json")) {
+            adopt_result(&out, &name)?;
+        }
     }
     Ok(out)
+}
+
+/// Writes a copy of the folder's list, as shard number `shard`.
+pub(crate) fn share(out: &Folder, shard: usize) -> Result<(), Error> {
+    Ok(export_list(out, &format!("{PLAN}-{shard}.{LIST_EXTENSION}"))?)
 }
 
 /// Lists the files of the submission `name`, if `NAME.json` is its result.
@@ -125,7 +142,10 @@ pub(crate) fn is_confidential(content: &[u8]) -> bool {
     is_generated_secret(content)
         || is_class_table(content)
         || overview::is_page(content)
-        || has_schema(content, &[SUMMARY_SCHEMA, details::SCHEMA, control::SCHEMA, decisions_file::SCHEMA])
+        || has_schema(
+            content,
+            &[SUMMARY_SCHEMA, details::SCHEMA, control::SCHEMA, decisions_file::SCHEMA, shard_tables::SCHEMA],
+        )
 }
 
 fn has_schema(content: &[u8], schemas: &[&str]) -> bool {

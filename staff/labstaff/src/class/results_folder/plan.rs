@@ -21,6 +21,7 @@ use crate::class::roster::identity::{Submitter, Submitters};
 use crate::class::roster::matcher::Roster;
 use crate::class::verdicts::hidden_seeds::{Derivation, KEPT};
 use crate::class::verdicts::unscored::stage_of;
+use crate::folder::{entries, file_name};
 use crate::stderr::{folded, shortened};
 
 /// The name of the file, without its extension.
@@ -162,7 +163,13 @@ impl Plan {
             author.is_merged =
                 self.assignment.as_ref().is_none_or(|all| all.merged.contains(&author.submission));
         }
+        self.decisions.students.assign_rows(&mut authors);
         authors
+    }
+
+    /// Ties each row of the tables to the student to whom it applies now.
+    pub(crate) fn remember_students(&mut self) {
+        self.decisions.remember_students(&self.authors());
     }
 
     /// The submission that `name` refers to, which may be its author's name.
@@ -229,6 +236,17 @@ impl Plan {
     pub(crate) fn shard_of(&self, place: usize) -> Shard {
         Shard { number: place % self.shards + 1, of: self.shards }
     }
+}
+
+/// The names of the files `class-N.EXTENSION` in the folder `out`, which shard N has written.
+pub(super) fn shard_files(out: &Path, extension: &str) -> Vec<String> {
+    let is_shards = |name: &String| {
+        let number = name
+            .strip_prefix(&format!("{PLAN}-"))
+            .and_then(|rest| rest.strip_suffix(&format!(".{extension}")));
+        number.is_some_and(|number| number.parse::<usize>().is_ok())
+    };
+    entries(out).unwrap_or_default().iter().map(|file| file_name(file)).filter(is_shards).collect()
 }
 
 /// One shard of a class or of a sweep.

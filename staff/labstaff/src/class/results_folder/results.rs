@@ -6,21 +6,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use lab::os::output::resolved;
 use lab::picture::{page, page_name};
 use lab::terminal::progress::Progress;
 use lab::terminal::put;
 use lab::{Error, show};
 use labgrading::Catalog;
 use laboutput::Folder;
+use laboutput::internal::quoted;
 use serde_json::{Value, json};
 
-use super::changes;
 use super::decisions_file::Record;
 use super::details::{self, Details};
 use super::ownership::{self, SUMMARY, SUMMARY_SCHEMA};
 use super::plan::Plan;
-use super::result_file::ResultFile;
+use super::result_file::{self, ResultFile};
 use super::summary_file::Summarized;
+use super::{changes, conflicts, shard_tables};
 use crate::class::decisions::Decisions;
 use crate::class::feedback::{Document, Scaling, feedback, transcript};
 use crate::class::overview::{self, Book, Overview, table};
@@ -30,7 +32,7 @@ use crate::class::verdicts::control::Control;
 use crate::class::verdicts::hidden_seeds;
 use crate::class::verdicts::outcome::{Status, SubmissionOutcome};
 use crate::class::verdicts::unscored::Unscored;
-use crate::stderr::{folded, say, shortened};
+use crate::stderr::{folded, near, say, shortened};
 
 /// Removes an earlier run's summary, so that it cannot be mistaken for this run's after an interruption. With
 /// `new_secret`, also removes the secret.
@@ -99,18 +101,22 @@ pub(crate) fn read_all<T>(
 }
 
 /// Records the decisions of a complete class, renders its `reports`, and sets aside the results that have no submission.
-/// Then writes the summary, which marks the folder as complete. `summarized` is the last one.
+/// Then writes the summary, which marks the folder as complete. `summarized` is the last one, and `settled` are the
+/// copies of the decisions that these supersede.
 pub(crate) fn conclude(
     out: &Folder,
     plan: &mut Plan,
     summarized: &Summarized,
     book: &Book<'_>,
     reports: &[Report],
+    settled: &[String],
 ) -> Result<(), Error> {
     changes::compare(summarized, plan, reports);
     prepare(out, false)?;
-    Record::write(out, plan)?;
+    plan.remember_students();
+    Record::write(out, plan, settled)?;
     plan.write(out)?;
+    shard_tables::remove(out)?;
     let control = Control::of_class(out.path(), plan);
     let progress = Progress::new("updating the results");
     let mut overview = Overview::new(book, &control);
@@ -135,7 +141,8 @@ pub(crate) fn conclude(
     let findings = [warnings(out.path(), plan, reports), copies(plan)].concat();
     out.write(overview::PAGE, overview.html(reports, &findings))?;
     out.write(overview::PROJECTOR_PAGE, overview.projector_html(reports))?;
-    Ok(out.write(&format!("{SUMMARY}.json"), format!("{:#}\n", summary(reports, plan)))?)
+    out.write(&format!("{SUMMARY}.json"), format!("{:#}\n", summary(reports, plan)))?;
+    ownership::share(out, 1)
 }
 
 /// A warning if shards used different secrets or derivations. `seen` has a submission's first hidden seed for each test.
@@ -177,6 +184,43 @@ pub(crate) fn warnings(out: &Path, plan: &Plan, reports: &[Report]) -> Vec<Strin
     warnings
 }
 
+/// Why the `reports` of a complete class may have the wrong grades, each with its remedy.
+pub(crate) fn unsettled(out: &Path, plan: &Plan, reports: &[Report]) -> Vec<String> {
+    let mut reasons = Vec::new();
+    reasons.extend(plan.decisions.lapsed_rows(&plan.authors(), &quoted(near(out))));
+    reasons.extend(other_credit(plan, reports));
+    reasons
+}
+
+fn other_credit(plan: &Plan, reports: &[Report]) -> Option<String> {
+    let credit = plan.decisions.policy?.credit;
+    let differs = |report: &&Report| report.deduction.policy.is_some_and(|own| own.credit != credit);
+    let names: Vec<&String> = reports.iter().filter(differs).map(|report| &report.facts.name).collect();
+    names.first()?;
+    Some(folded(&format!(
+        "this assignment has credit = {}, but {} had another when graded. Repeat `cargo lab grade`.",
+        json!(credit),
+        shortened(&names)
+    )))
+}
+
+/// The names of the results in `out` that `plan` lacks.
+pub(crate) fn unplanned(out: &Path, plan: &Plan) -> Result<Vec<String>, Error> {
+    // On some file systems, the results of `ann` and of `Ann` are the same files.
+    let real = |name: &String| resolved(&out.join(format!("{name}.json")));
+    let planned: BTreeSet<_> = plan.submissions.iter().map(real).collect::<Result<_, _>>()?;
+    let mut names = Vec::new();
+    for name in result_file::names(out) {
+        // A result under another name is a copy that someone has made.
+        if !planned.contains(&real(&name)?)
+            && read(out, &name).is_some_and(|report| report.facts.name == name)
+        {
+            names.push(name);
+        }
+    }
+    Ok(names)
+}
+
 /// A finding on each submission that has a public answer.
 fn copies(plan: &Plan) -> Vec<String> {
     let mut findings = Vec::new();
@@ -214,6 +258,10 @@ pub(crate) fn print(
         say(&format!("\n{finding}"));
     }
     plan.notice().map(folded).into_iter().chain(warnings(out, plan, reports)).for_each(|text| say(&text));
+    let conflict = conflicts::check(out, plan, &[]).err().map(|conflict| conflict.to_string());
+    for obstacle in conflict.into_iter().chain(unsettled(out, plan, reports)) {
+        say(&format!("warning: you cannot export yet, because\n  {obstacle}"));
+    }
     match reports.iter().filter(|report| report.facts.status == Status::KitTrouble).count() {
         0 => Ok(()),
         failed => Err(Error::Kit(format!(

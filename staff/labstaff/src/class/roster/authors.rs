@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::csv::heading;
 use super::identity::{Identity, Kind, Submitters};
 use super::names::{is_number, letters, plain};
-use super::systems::{self, classroom};
+use super::systems::{self, canvas, classroom};
 
 /// The columns of a table of names.
 const PAIR: [&str; 2] = ["submission", "student"];
@@ -24,9 +24,47 @@ pub(crate) struct Author {
     pub(crate) assigned: Option<String>,
     /// True if the submission may combine files with different prefixes, which were taken for Canvas's attachments.
     pub(crate) is_merged: bool,
+    /// The keys of the rows in the staff's tables that have applied to this student, perhaps under another name.
+    pub(crate) rows: Vec<Vec<String>>,
+}
+
+/// Finds the submissions that a student has now.
+pub(crate) struct Successors<'a> {
+    authors: &'a [Author],
+    /// The submissions whose number is certainly that of a user of Canvas.
+    certain: BTreeSet<&'a str>,
+}
+
+impl<'a> Successors<'a> {
+    pub(crate) fn among(authors: &'a [Author]) -> Successors<'a> {
+        Successors {
+            authors,
+            certain: canvas::with_certain_user(authors.iter().map(|author| &*author.submission)),
+        }
+    }
+
+    /// The indexes of the authors who are the same student as a `former` one. A name that was made by hand may look like
+    /// Canvas's, so its number counts only if the name agrees too.
+    pub(crate) fn of(&self, former: &Author) -> Vec<usize> {
+        let old = &former.identity;
+        let is_generated = canvas::generated(&former.submission).is_some();
+        let is_same = |Author { submission, identity, .. }: &Author| match old.has_id_of(identity) {
+            Some(false) => false,
+            Some(true) if old.ids.contains_key(&Kind::Canvas) => {
+                old.name == identity.name || (is_generated && self.certain.contains(&**submission))
+            }
+            Some(true) => true,
+            None => former.submission == *submission,
+        };
+        (0..self.authors.len()).filter(|&place| is_same(&self.authors[place])).collect()
+    }
 }
 
 impl Author {
+    pub(crate) fn new(submission: &str, identity: Identity) -> Author {
+        Author { submission: submission.into(), identity, assigned: None, is_merged: false, rows: Vec::new() }
+    }
+
     /// True if both are certainly the same person, as for two attempts.
     pub(crate) fn is_same(&self, other: &Author) -> bool {
         let has_id = !self.identity.ids.is_empty() && self.assigned.is_none() && other.assigned.is_none();
@@ -44,9 +82,7 @@ pub(crate) fn authors(submissions: &[String], submitters: &Submitters) -> Vec<Au
                 vec![Identity { needs_name: author.ids.values().any(|id| is_number(id)), ..author }]
             }
         };
-        let author =
-            |identity| Author { submission: name.clone(), identity, assigned: None, is_merged: false };
-        identities.into_iter().map(author).collect::<Vec<_>>()
+        identities.into_iter().map(|identity| Author::new(name, identity)).collect::<Vec<_>>()
     };
     submissions.iter().flat_map(of_submission).collect()
 }
@@ -89,12 +125,7 @@ pub(crate) fn assign(authors: &mut Vec<Author>, rows: &[Vec<String>]) -> Result<
     }
     authors.retain(|author| !is_listed(author));
     for (submission, student) in known.into_iter().filter(|(_, student)| !student.is_empty()) {
-        authors.push(Author {
-            submission,
-            identity: Identity::default(),
-            assigned: Some(student),
-            is_merged: false,
-        });
+        authors.push(Author { assigned: Some(student), ..Author::new(&submission, Identity::default()) });
     }
     Ok(used)
 }

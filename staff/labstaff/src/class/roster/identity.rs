@@ -9,7 +9,8 @@ use super::names::plain;
 /// A kind of ID. IDs of different kinds are never compared: one student's login may be another's student number.
 ///
 /// The more reliable kinds come first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
 pub(crate) enum Kind {
     /// Canvas's user ID.
     Canvas,
@@ -25,7 +26,7 @@ pub(crate) enum Kind {
 }
 
 /// The author of a submission.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub(crate) struct Identity {
     pub(crate) ids: BTreeMap<Kind, String>,
     /// Empty if it is unknown.
@@ -39,6 +40,11 @@ impl Identity {
     pub(crate) fn new(name: &str, ids: &[(Kind, &str)]) -> Identity {
         let ids = ids.iter().map(|(kind, id)| (*kind, plain(id))).filter(|(_, id)| !id.is_empty());
         Identity { ids: ids.collect(), name: name.to_owned(), needs_name: false }
+    }
+
+    /// Compares the most reliable kind of ID that both have; `None` if there is none.
+    pub(crate) fn has_id_of(&self, other: &Identity) -> Option<bool> {
+        self.ids.iter().find_map(|(kind, id)| Some(other.ids.get(kind)? == id))
     }
 }
 

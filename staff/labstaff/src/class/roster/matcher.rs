@@ -91,6 +91,8 @@ struct Person {
     shown: String,
     /// What Moodle calls the student in anonymous grading: `Participant`, in the course's language.
     anonymous: Option<String>,
+    /// See [`Roster::key`].
+    key: Vec<String>,
 }
 
 /// Why an author has no row.
@@ -174,6 +176,11 @@ impl Roster {
     /// The name of the student in a row, or else an ID.
     pub(crate) fn name(&self, row: usize) -> &str {
         &self.people[&row].shown
+    }
+
+    /// How a row spells its student, whatever the order of the columns.
+    pub(crate) fn key(&self, row: usize) -> &[String] {
+        &self.people[&row].key
     }
 
     /// Names the student in a row, for a message.
@@ -343,7 +350,11 @@ impl Person {
         let needs_name = cell(Role::SomeId).is_some() && !name.is_empty();
         let identity = Identity { needs_name, ..Identity::new(&name, &ids) };
         let shown = if name.is_empty() { cells.first()?.1.to_owned() } else { name };
-        Some(Person { identity, shown, anonymous })
+        let mut key: Vec<String> = cells.iter().map(|(_, cell)| plain(cell)).collect();
+        key.sort();
+        key.insert(0, plain(&shown));
+        key.dedup();
+        Some(Person { identity, shown, anonymous, key })
     }
 
     /// The values under which the student can be found. `labels` are what a submission may be named after.

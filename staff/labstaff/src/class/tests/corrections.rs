@@ -26,8 +26,13 @@ pub(super) fn grades(course: &Course, options: &str) -> Vec<String> {
 /// All results, except the list of files, which only grows.
 pub(super) fn files(course: &Course) -> BTreeMap<String, String> {
     let paths = below(&course.path("out")).into_iter().map(|entry| entry.unwrap().into_path());
-    let paths = paths.filter(|path| path.extension().is_some());
+    let paths = paths.filter(|path| path.extension().is_some_and(|extension| extension != "files"));
     paths.map(|path| (path.display().to_string(), fs::read_to_string(path).unwrap())).collect()
+}
+
+/// Like [`files`], without the history of the decisions.
+fn results(course: &Course) -> BTreeMap<String, String> {
+    files(course).into_iter().filter(|(path, _)| !path.contains("class-decisions")).collect()
 }
 
 #[test]
@@ -75,14 +80,14 @@ fn a_killed_control_is_repeated_and_so_is_any_with_fresh() {
 fn corrections_survive_a_regrade_and_can_be_undone() {
     let course = course();
     course.grade(TESTS).unwrap();
-    let before = files(&course);
+    let before = results(&course);
     course.write("a.csv", "name,adjustment,reason\nBo Beta,+2,appeal\nAda Alpha,5,bonus\nBo Beta,-1,style\n");
     let corrections = "--weight 2a::vote_table=10 --adjustments @a.csv";
     assert_eq!(grades(&course, corrections), ["16/16", "14/16"]);
     assert!(course.export("csv", "").unwrap().1.contains("alphaada_101_9001 is limited to 16/16"));
     course.write("none.csv", "name,adjustment,reason\n");
     grades(&course, "--weight 2a::vote_table=default --adjustments @none.csv");
-    assert_eq!(files(&course), before);
+    assert_eq!(results(&course), before);
 
     grades(&course, corrections);
     fs::rename(course.path("class/betabo_102_9002_raft.rs"), course.path("class/betabo_102_9003_raft.rs"))
@@ -243,7 +248,7 @@ fn an_adjustment_needs_a_review_once_its_work_has_changed() {
 fn a_waived_test_is_no_failure_and_full_points_lower_no_grade() {
     let course = course();
     course.grade(TESTS).unwrap();
-    let original = files(&course);
+    let original = results(&course);
     let before = course.collect(None).unwrap();
     let effect = |options| describe_effect(&before, &course.collect_with(options).unwrap());
     assert!(effect("--weight 2a::vote_table=0").contains("1 of 2 grades falls"));
@@ -254,7 +259,7 @@ fn a_waived_test_is_no_failure_and_full_points_lower_no_grade() {
         assert!(!course.export("gradescope", "Bo+Beta").unwrap().0.contains("failed"));
     }
     grades(&course, "--weight 2a::vote_table=default --weight 2a::re_election=default");
-    assert_eq!(files(&course), original);
+    assert_eq!(results(&course), original);
 }
 
 #[test]

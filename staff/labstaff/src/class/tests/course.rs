@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Command};
 use lab::Error;
 use lab::students::catalog;
-use labgrading::{Catalog, Class, SeedRange, Test, files_under};
+use labgrading::{Catalog, Class, Credit, SeedRange, Test, files_under};
 use labworktree::Overlay;
 use tempfile::TempDir;
 
@@ -45,10 +45,14 @@ impl Course {
 
     /// Like `cp -r FROM/* out`.
     pub(super) fn copy_results(&self, from: &Path) {
+        self.copy_into(from, "out");
+    }
+
+    pub(super) fn copy_into(&self, from: &Path, folder: &str) {
         for file in files_under(from).unwrap() {
             let name = file.strip_prefix(from).unwrap();
             if !name.to_string_lossy().starts_with('.') {
-                lab::os::disk::write(&self.path("out").join(name), std::fs::read(&file).unwrap()).unwrap();
+                lab::os::disk::write(&self.path(folder).join(name), std::fs::read(&file).unwrap()).unwrap();
             }
         }
     }
@@ -94,7 +98,11 @@ impl Course {
     }
 
     pub(super) fn collect_with(&self, options: &str) -> Result<Vec<Report>, Error> {
-        Ok(collect::combine(&self.catalog, &self.parse(&format!("@out {options}")))?.1)
+        self.collect_in("out", options)
+    }
+
+    pub(super) fn collect_in(&self, folder: &str, options: &str) -> Result<Vec<Report>, Error> {
+        Ok(collect::combine(&self.catalog, &self.parse(&format!("@{folder} {options}")))?.1)
     }
 
     /// Like `collect_with`, but a folder in the place of Bob's transcript stops the command between his files.
@@ -110,7 +118,16 @@ impl Course {
 
     /// Returns the output, and the summary with its lines unwrapped.
     pub(super) fn export(&self, format: &str, options: &str) -> Result<(String, String), Error> {
-        let (output, summary) = exports::export(&self.parse(&format!("{format} @out {options}")))?;
+        self.export_from("out", format, options)
+    }
+
+    pub(super) fn export_from(
+        &self,
+        folder: &str,
+        format: &str,
+        options: &str,
+    ) -> Result<(String, String), Error> {
+        let (output, summary) = exports::export(&self.parse(&format!("{format} @{folder} {options}")))?;
         Ok((String::from_utf8(output).unwrap(), summary.replace("\n  ", " ")))
     }
 
@@ -160,11 +177,16 @@ impl Grading for FakeGrader<'_> {
         Ok(())
     }
 
-    fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Unscored, SubmissionOutcome), Error> {
+    fn grade(
+        &mut self,
+        name: &str,
+        submission: &Submission,
+        credit: Credit,
+    ) -> Result<(Unscored, SubmissionOutcome), Error> {
         self.left = self.left.checked_sub(1).ok_or(Error::Interrupted(String::new()))?;
         (self.meanwhile)();
         let outcome = SubmissionOutcome::NothingToGrade;
-        let mut unscored = Unscored::of(&self.course.catalog, self.tests, name, submission, &outcome);
+        let mut unscored = Unscored::of(&self.course.catalog, self.tests, name, submission, &outcome, credit);
         if !submission.files.is_empty() {
             unscored.facts.status = Status::Graded;
             let raft = submission.files.iter().find(|file| file.path == RAFT);

@@ -12,22 +12,22 @@ use super::samples;
 use crate::class::results_folder::plan::Plan;
 use crate::class::results_folder::{changes, summary_file};
 
-fn exported(course: &Course) -> Vec<String> {
+pub(super) fn exported(course: &Course) -> Vec<String> {
     let (table, _) = course.export("csv", "").unwrap();
     table.lines().skip(1).map(|row| row.split(',').nth(2).unwrap().into()).collect()
 }
 
-fn summary(course: &Course) -> String {
+pub(super) fn summary(course: &Course) -> String {
     course.export("csv", "").unwrap().1
 }
 
-fn released(name: &str) -> Course {
+pub(super) fn released(name: &str) -> Course {
     let course = Course::new();
     course.copy_results(&samples::kit().root().join("staff/released").join(name));
     course
 }
 
-fn result(course: &Course, name: &str) -> Value {
+pub(super) fn result(course: &Course, name: &str) -> Value {
     fs::read_to_string(course.path(&format!("out/{name}.json"))).unwrap().parse().unwrap()
 }
 

@@ -17,12 +17,14 @@ const OF_CLASS: [&str; 6] = [
     "grades.json",
 ];
 
-/// The paths of the files in the results folder, without the kit's list and lock.
+/// The paths of the files in the results folder, without the kit's lists, its lock, and the copies of the decisions.
 fn files(course: &Course) -> Vec<String> {
     let out = course.path("out");
     let name = |file: &Path| file.strip_prefix(&out).unwrap().to_string_lossy().replace('\\', "/");
     let mut names = Vec::from_iter(labgrading::files_under(&out).unwrap().iter().map(|file| name(file)));
-    names.retain(|name| !name.starts_with(".raftlab-"));
+    names.retain(|name| {
+        !name.starts_with(".raftlab-") && !name.ends_with(".files") && !name.starts_with("class-decisions/")
+    });
     names.sort();
     names
 }
@@ -69,6 +71,7 @@ fn edited_feedback_is_kept_with_or_without_the_list() {
         course.write("out/ann-before.json", &read(&course, "ann.json"));
         if !has_list {
             fs::remove_file(course.path("out/.raftlab-files")).unwrap();
+            fs::remove_file(course.path("out/class-1.files")).unwrap();
         }
         course.collect(Some("name,days_late\nann,1\nbob,1\n")).unwrap();
         // Only the list can prove that the class's page is unedited.

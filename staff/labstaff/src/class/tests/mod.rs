@@ -2,6 +2,7 @@
 //!
 //! Only the grader is replaced, so nothing is compiled: a `raft.rs` that contains a number earns that many points.
 
+mod assistants;
 mod cases;
 mod corrections;
 mod course;

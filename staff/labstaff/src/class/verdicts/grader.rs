@@ -101,7 +101,12 @@ pub(crate) trait Grading {
     /// # Errors
     ///
     /// If the user interrupts grading. All other failures are reported as outcomes.
-    fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Unscored, SubmissionOutcome), Error>;
+    fn grade(
+        &mut self,
+        name: &str,
+        submission: &Submission,
+        credit: Credit,
+    ) -> Result<(Unscored, SubmissionOutcome), Error>;
 
     /// A test's public seeds, and then its hidden ones, if any.
     fn seeds(&self, test: &Test) -> Vec<SeedRange>;
@@ -148,9 +153,14 @@ impl Grading for Grader<'_> {
         Ok(())
     }
 
-    fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Unscored, SubmissionOutcome), Error> {
-        let outcome = self.outcome(submission)?;
-        let mut unscored = Unscored::of(self.catalog, &self.tests, name, submission, &outcome);
+    fn grade(
+        &mut self,
+        name: &str,
+        submission: &Submission,
+        credit: Credit,
+    ) -> Result<(Unscored, SubmissionOutcome), Error> {
+        let outcome = self.outcome(submission, credit)?;
+        let mut unscored = Unscored::of(self.catalog, &self.tests, name, submission, &outcome, credit);
         unscored.facts.protection = self.protection();
         Ok((unscored, outcome))
     }
@@ -196,14 +206,14 @@ impl<'a> Grader<'a> {
         }
     }
 
-    fn outcome(&self, submission: &Submission) -> Result<SubmissionOutcome, Error> {
+    fn outcome(&self, submission: &Submission, credit: Credit) -> Result<SubmissionOutcome, Error> {
         if interrupt::requested() {
             return Err(Error::Interrupted(String::new()));
         }
         if submission.files.is_empty() {
             return Ok(SubmissionOutcome::NothingToGrade);
         }
-        match self.build_and_run(submission) {
+        match self.build_and_run(submission, credit) {
             Err(interrupted @ Error::Interrupted(_)) => Err(interrupted),
             Err(error) => {
                 // The next submission must not be affected.
@@ -283,13 +293,13 @@ impl<'a> Grader<'a> {
         build(self.catalog, kit, tests, self.code, Some(errors))
     }
 
-    fn build_and_run(&self, submission: &Submission) -> Result<SubmissionOutcome, Error> {
+    fn build_and_run(&self, submission: &Submission, credit: Credit) -> Result<SubmissionOutcome, Error> {
         self.tree.lay_over(&overlay(submission))?;
-        as_far_as_built(self.tests.clone(), |tests| self.run(tests))
+        as_far_as_built(self.tests.clone(), |tests| self.run(tests, credit))
     }
 
     /// Builds the code in the work tree, and runs `tests` on it.
-    fn run(&self, tests: &[&Test]) -> Result<Ran, Error> {
+    fn run(&self, tests: &[&Test], credit: Credit) -> Result<Ran, Error> {
         let mut errors = String::new();
         let kit = self.place.as_ref().expect("the kit is built first");
         let built = match self.build(kit, tests, &mut errors) {
@@ -321,7 +331,7 @@ impl<'a> Grader<'a> {
             Err(error) => return Err(error),
         };
         let seal = self.tree.seal()?;
-        let (grades, shares) = self.run_tests(tests, &binaries)?;
+        let (grades, shares) = self.run_tests(tests, &binaries, credit)?;
         let changed = self.tree.seal()?.first_change_since(&seal).map(Path::to_owned);
         if changed.is_some() {
             self.tree.discard_what_was_built()?;
@@ -332,8 +342,13 @@ impl<'a> Grader<'a> {
     }
 
     /// Runs the tests on the catalogue's seeds and on hidden seeds.
-    fn run_tests(&self, tests: &[&Test], binaries: &Binaries) -> Result<(Grades, Shares), Error> {
-        let counts_seeds = self.catalog.policy.credit == Credit::ShareOfSeeds;
+    fn run_tests(
+        &self,
+        tests: &[&Test],
+        binaries: &Binaries,
+        credit: Credit,
+    ) -> Result<(Grades, Shares), Error> {
+        let counts_seeds = credit == Credit::ShareOfSeeds;
         let mut shares = Shares::new();
         let mut grades = runner::all(tests, binaries, |test| self.seeds(test)[0], |_| {})?;
         if counts_seeds {

@@ -2,7 +2,7 @@
 //!
 //! A file counts unless it is known not to matter: a needless regrade costs only time, but a stale result is a wrong grade.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use labgrading::bytes_hash;
@@ -11,8 +11,11 @@ use labrelease::student_kit::{ALLOWED, CATALOG, COURSE_FILES};
 use crate::class::intake::files::is_junk;
 use crate::class::results_folder::plan::{PLAN, Plan};
 
+/// The folder for the staff's own files, such as rubrics and appeals.
+pub(crate) const NOTES: &str = "staff/notes";
+
 /// Documentation, and the settings of other tools.
-const UNUSED: [&str; 11] = [
+const UNUSED: [&str; 12] = [
     "handouts",
     "docs",
     ".ci",
@@ -21,23 +24,25 @@ const UNUSED: [&str; 11] = [
     ".idea",
     ".vscode",
     "staff/ci",
+    NOTES,
     "staff/labstaff/engines",
     ALLOWED,
     COURSE_FILES,
 ];
 
-/// The extensions of tables, exports, logs, downloads and backups. Below the top level, such a file may be a test's data.
+/// The extensions of tables, exports, logs, downloads and backups. Except at the top of the kit or of `staff`, such a file may be a test's data.
 const DOCUMENTS: [&str; 18] = [
     "csv", "tsv", "xls", "xlsx", "ods", "json", "xml", "html", "pdf", "md", "txt", "log", "out", "err",
     "zip", "gz", "tgz", "bak",
 ];
 
-/// The keys of the policy that are applied to existing results.
-const PENALTIES: [&str; 4] =
-    ["free_late_days", "percent_per_late_day", "free_attempts", "percent_per_attempt"];
-
 /// Hashes a kit's files, which are keyed by relative path. The hash is the same on every machine.
 pub(crate) fn of(files: &BTreeMap<PathBuf, Vec<u8>>) -> String {
+    bytes_hash(list(files).as_bytes())
+}
+
+/// A line for each file that counts, with its hash and its path.
+pub(crate) fn list(files: &BTreeMap<PathBuf, Vec<u8>>) -> String {
     // The results of other assignments may be in the kit's folder.
     let is_plan = |path: &&PathBuf| {
         path.ends_with(format!("{PLAN}.json")) && serde_json::from_slice::<Plan>(&files[*path]).is_ok()
@@ -48,12 +53,21 @@ pub(crate) fn of(files: &BTreeMap<PathBuf, Vec<u8>>) -> String {
     let mut list = String::new();
     for (path, content) in files {
         if !is_unused(path) && !results.iter().any(|folder| path.starts_with(folder)) {
-            let catalog = (path == Path::new(CATALOG)).then(|| without_penalties(content)).flatten();
+            let catalog = (path == Path::new(CATALOG)).then(|| without_policy(content)).flatten();
             let hash = bytes_hash(catalog.as_ref().unwrap_or(content));
             list += &format!("{hash}  {}\n", path.to_string_lossy().replace('\\', "/"));
         }
     }
-    bytes_hash(list.as_bytes())
+    list
+}
+
+/// The paths of the files in which two [`list`]s differ.
+pub(crate) fn changed<'a>(old: &'a str, new: &'a str) -> Vec<&'a str> {
+    let old: BTreeSet<&str> = old.lines().collect();
+    let new: BTreeSet<&str> = new.lines().collect();
+    let paths: BTreeSet<&str> =
+        old.symmetric_difference(&new).filter_map(|line| Some(line.split_once("  ")?.1)).collect();
+    paths.into_iter().collect()
 }
 
 fn has_code(files: &BTreeMap<PathBuf, Vec<u8>>, folder: &Path) -> bool {
@@ -67,17 +81,16 @@ fn is_unused(path: &Path) -> bool {
     let is_of_editor = name.ends_with(['~', '#']) || extension == "swp";
     UNUSED.iter().any(|unused| path.starts_with(unused))
         || (is_document && path.components().count() == 1)
-        || name == "README.md"
+        || (is_document && path.parent() == Some(Path::new("staff")))
+        || (extension == "md" && (name == "README.md" || path.starts_with("staff")))
         || is_of_editor
         || is_junk(&name)
 }
 
-/// The values in a catalogue, except for the penalties.
-fn without_penalties(catalog: &[u8]) -> Option<Vec<u8>> {
+/// The values in a catalogue, except for the policy, which each assignment keeps for itself.
+fn without_policy(catalog: &[u8]) -> Option<Vec<u8>> {
     let mut catalog: toml::Table = labgrading::text::decode(catalog)?.0.parse().ok()?;
-    if let Some(policy) = catalog.get_mut("policy").and_then(toml::Value::as_table_mut) {
-        policy.retain(|key, _| !PENALTIES.contains(&key));
-    }
+    catalog.remove("policy");
     serde_json::to_vec(&catalog).ok()
 }
 
@@ -100,6 +113,9 @@ mod tests {
         {
             assert_eq!(hash(&[(path, "x")]), hash(&[]), "{path}");
         }
+        for path in ["staff/appeals.csv", "staff/hidden/RUBRIC.md", "staff/notes/old/exam.rs"] {
+            assert_eq!(hash(&[(path, "x")]), hash(&[]), "{path}");
+        }
         let plan = serde_json::to_string(&Plan::default()).unwrap();
         assert_eq!(hash(&[("results/class.json", &plan), ("results/ann/index.html", "")]), hash(&[]));
         for path in [
@@ -108,6 +124,7 @@ mod tests {
             ".cargo/config.toml",
             "labrpc/src/lib.rs",
             "tests/cases.csv",
+            "staff/hidden/cases.csv",
             "data/class.json",
         ] {
             assert_ne!(hash(&[(path, "x")]), hash(&[(path, "y")]), "{path}");
@@ -115,9 +132,20 @@ mod tests {
     }
 
     #[test]
-    fn the_catalogue_counts_except_for_its_penalties() {
+    fn the_changed_files_are_named() {
+        let list = |files: &[(&str, &str)]| {
+            list(&files.iter().map(|&(path, text)| (path.into(), text.into())).collect())
+        };
+        let old = list(&[("a/same.rs", ""), ("a/edited.rs", "1"), ("a/removed.rs", "")]);
+        let new = list(&[("a/same.rs", ""), ("a/edited.rs", "2"), ("a/new  one.rs", ""), ("a.csv", "")]);
+        assert_eq!(changed(&old, &new), ["a/edited.rs", "a/new  one.rs", "a/removed.rs"]);
+    }
+
+    #[test]
+    fn the_catalogue_counts_except_for_its_policy() {
         let policy = |text: &str| hash(&[(CATALOG, &format!("[policy]\n{text}"))]);
         assert_eq!(policy("free_late_days = 0"), policy("# Since March.\n  free_late_days=2"));
-        assert_ne!(policy("credit = 'all-or-nothing'"), policy("credit = 'share-of-seeds'"));
+        assert_eq!(policy("credit = 'all-or-nothing'"), policy("credit = 'share-of-seeds'"));
+        assert_ne!(policy("[limits]\nseeds = 1"), policy("[limits]\nseeds = 2"));
     }
 }

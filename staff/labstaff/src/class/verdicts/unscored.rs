@@ -77,6 +77,7 @@ impl Unscored {
         name: &str,
         submission: &Submission,
         outcome: &SubmissionOutcome,
+        credit: Credit,
     ) -> Unscored {
         let facts = Facts::of(name, submission, outcome);
         let (grades, shares) = match outcome {
@@ -105,7 +106,7 @@ impl Unscored {
         let max_points = tests.iter().map(|test| test.max_points).sum();
         let not_judged = grades.map(Grades::not_judged).unwrap_or_default();
         let verdicts = Verdicts { tests, stages, max_points, not_judged };
-        Unscored { facts, verdicts, credit: Some(catalog.policy.credit) }
+        Unscored { facts, verdicts, credit: Some(credit) }
     }
 }
 

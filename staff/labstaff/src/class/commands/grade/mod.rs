@@ -54,7 +54,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
         ran_on: None,
     };
     let class = Class::open(catalog, kit, arguments, provenance, |left_out| {
-        Ok(kit_hash::of(&read_kit(kit, left_out)?))
+        Ok(kit_hash::list(&read_kit(kit, left_out)?))
     })?;
     let (code, Class { plan, out, .. }) = (arguments.code(), &class);
     let secret = Secret::of(out.path(), arguments.secret.as_deref(), plan.seed_derivation)?;
@@ -95,19 +95,20 @@ pub(crate) struct Class<'a> {
 }
 
 impl<'a> Class<'a> {
-    /// Finds the submissions, and writes the plan. `hash_kit` hashes the kit without the given parts.
+    /// Finds the submissions, and writes the plan. `list_kit` gives the [`kit_hash::list`] of the kit without the given parts.
     pub(crate) fn open(
         catalog: &'a Catalog,
         kit: &'a Kit,
         arguments: &'a GradeArguments,
         provenance: Provenance,
-        hash_kit: impl FnOnce(&[PathBuf]) -> Result<String, Error>,
+        list_kit: impl FnOnce(&[PathBuf]) -> Result<String, Error>,
     ) -> Result<Class<'a>, Error> {
         let tests = code::select(catalog, arguments.code(), &arguments.names)?;
         let (folder, out) = discover::places(kit, &arguments.submissions, arguments.out.as_deref())?;
         let submissions = discover::submissions_in(&folder)?;
         let mut left_out = discover::left_out(kit, arguments.code(), &folder, &out);
         left_out.extend(private_files(kit, arguments));
+        let kit_files = list_kit(&left_out)?;
         let names: Vec<String> = submissions.keys().cloned().collect();
         // A single submission must run on the same seeds as the others.
         let (secret, fresh) = (arguments.secret.as_deref(), arguments.fresh && arguments.only.is_none());
@@ -126,7 +127,7 @@ impl<'a> Class<'a> {
                 kit,
                 arguments,
                 &tests,
-                &hash_kit(&left_out)?,
+                &bytes_hash(kit_files.as_bytes()),
                 &submissions,
             )),
             ..Plan::default()
@@ -134,7 +135,7 @@ impl<'a> Class<'a> {
         let only = arguments.only.as_deref().map(|only| plan.find_submission(only)).transpose()?;
         let inputs = [Some(&*folder), secret, arguments.metadata.as_deref()];
         ownership::check_inputs(&out, &plan, inputs.into_iter().flatten())?;
-        let out = start::start(&out, &mut plan, arguments, only.as_deref(), catalog.policy)?;
+        let out = start::start(&out, &mut plan, arguments, only.as_deref(), catalog.policy, &kit_files)?;
         let hidden = hidden_tests::among(kit, &tests);
         let provenance = Provenance { ran_on: ran_on(catalog, arguments.code(), &tests), ..provenance };
         Ok(Class {
@@ -170,6 +171,7 @@ impl<'a> Class<'a> {
         self.run_control(grader, shard).map_err(|error| pace.ended(error, out.path()))?;
         if shard != Shard::WHOLE {
             let Shard { number, of } = shard;
+            ownership::share(out, number)?;
             let out = quoted(near(out.path()));
             say(&format!(
                 "shard {number}/{of} is graded. Once all shards are done, run\n  cargo lab collect {out}"
@@ -193,6 +195,7 @@ impl<'a> Class<'a> {
             &summarized,
             &Book::open(self.catalog, Some(self.kit.root())),
             &reports,
+            &[],
         )?;
         Ok(Some((plan, reports)))
     }
@@ -234,8 +237,9 @@ impl<'a> Class<'a> {
         let needed = self.arguments.code().needed_modules(catalog, &self.tests);
         let read = Submission::read(self.kit, &self.submissions[name], &needed);
         let input = plan.assignment.as_ref().map(|tests| tests.hash(read.as_ref().ok())).unwrap_or_default();
-        // These two change the feedback, but no points, so shards may differ in them.
-        let hash = grader.hash(&format!("{input} {} {:?}", self.arguments.pages, self.hidden));
+        let credit = current.plan.decisions.policy.unwrap_or(catalog.policy).credit;
+        // The last two change the feedback, but no points, so shards may differ in them.
+        let hash = grader.hash(&format!("{input} {credit:?} {} {:?}", self.arguments.pages, self.hidden));
         if !self.arguments.fresh
             && self.only.is_none()
             && let Ok(submission) = &read
@@ -260,7 +264,7 @@ impl<'a> Class<'a> {
                 }
                 pace.begin();
                 let (mut unscored, outcome) =
-                    grader.grade(name, &submission).map_err(|error| pace.ended(error, out.path()))?;
+                    grader.grade(name, &submission, credit).map_err(|error| pace.ended(error, out.path()))?;
                 let compiler = self.provenance.compiler.as_deref();
                 unscored.facts.build_doubts =
                     BuildDoubt::of(&outcome, &submission, self.arguments.code(), compiler);
@@ -268,7 +272,7 @@ impl<'a> Class<'a> {
             }
             Err(error) => {
                 let outcome = SubmissionOutcome::KitTrouble(error.to_string());
-                (Unscored::of(catalog, &self.tests, name, &Submission::default(), &outcome), outcome)
+                (Unscored::of(catalog, &self.tests, name, &Submission::default(), &outcome, credit), outcome)
             }
         };
         unscored.facts.graded_as = hash;

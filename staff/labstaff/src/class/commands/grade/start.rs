@@ -1,5 +1,6 @@
 //! Starts a run in a results folder, which may have an earlier plan and decisions.
 
+use std::fs;
 use std::path::Path;
 
 use lab::Error;
@@ -15,20 +16,24 @@ use crate::class::results_folder::lock::Lock;
 use crate::class::results_folder::plan::{Former, Plan};
 use crate::class::results_folder::result_file::ResultFile;
 use crate::class::results_folder::summary_file::{self, Summarized};
-use crate::class::results_folder::{changes, ownership, results};
+use crate::class::results_folder::{changes, ownership, results, shard_tables};
 use crate::class::scores::scoring::Scoring;
+use crate::class::verdicts::kit_hash;
 use crate::stderr::{confirm, folded, near, say, shortened};
 
-/// Completes `plan` from the folder `out`, and writes it there. `policy` is the catalogue's.
+/// The file with a plan's `tests_hash`, and then its kit's [`kit_hash::list`].
+const KIT_FILES: &str = ".raftlab-kit";
+
+/// Completes `plan` from the folder `out`, and writes it there. `policy` is the catalogue's, and `kit_files` is the
+/// kit's [`kit_hash::list`].
 pub(super) fn start(
     out: &Path,
     plan: &mut Plan,
     arguments: &GradeArguments,
     only: Option<&str>,
     policy: Policy,
+    kit_files: &str,
 ) -> Result<Folder, Error> {
-    let table =
-        arguments.metadata.as_deref().map(|file| LateDays::given(file, &plan.authors())).transpose()?;
     let _lock = Lock::for_writing(out)?;
     let mut record = Record::read(out)?;
     let summarized = summary_file::read(out).unwrap_or_default();
@@ -37,10 +42,15 @@ pub(super) fn start(
         if let Some(record) = &record {
             earlier.decisions = record.over(earlier);
         }
+        decisions_file::read_released_credit(out, record.as_ref(), earlier);
         decisions_file::convert_released(out, earlier);
         check_reuse(earlier, plan, arguments)?;
+        let changed = changed_kit_files(out, earlier, kit_files);
+        if let (Some(changed), None) = (&changed, only) {
+            say(&folded(&format!("the kit has changed, so every submission is graded again. {changed}")));
+        }
         if let Some(only) = only {
-            confirm_outdating(out, earlier, plan, only)?;
+            confirm_outdating(out, earlier, plan, only, changed)?;
             // `--only` keeps the other results, which have no hashes in an older folder.
             if earlier.assignment.is_none() {
                 plan.assignment = None;
@@ -53,6 +63,11 @@ pub(super) fn start(
         }
     }
     plan.decisions.policy.get_or_insert(policy);
+    let table =
+        arguments.metadata.as_deref().map(|file| LateDays::given(file, &plan.authors())).transpose()?;
+    if table.is_none() && !arguments.is_sharded() {
+        shard_tables::check(out, plan)?;
+    }
     let earlier_table = plan.decisions.late.clone();
     // Until its class is complete, a folder may become one shard's, and must stay safe to copy into the class's.
     let decides = !arguments.is_sharded() && record.is_some();
@@ -64,10 +79,13 @@ pub(super) fn start(
     } else if !earlier_table.is_empty() {
         say("using the late days and attempts from the earlier run; pass --metadata to change them");
     }
+    plan.remember_students();
     let mut decided = plan.clone();
     let mut notes = Vec::new();
     if let Some(record) = &record {
         notes.extend(record.apply(out, &mut decided)?);
+        decisions_file::read_released_credit(out, Some(record), &mut decided);
+        decided.remember_students();
     }
     notes.extend(decided.decisions.late.removed_from(&earlier_table, &plan.authors()));
     notes.extend(policy_note(decided.decisions.policy, policy, &quoted(near(out))));
@@ -83,9 +101,18 @@ pub(super) fn start(
     }
     results::prepare(&out, arguments.fresh && only.is_none() && arguments.secret.is_none())?;
     if decides {
-        Record::write(&out, &decided)?;
+        Record::write(&out, &decided, &[])?;
     }
     plan.write(&out)?;
+    if let Some(assignment) = &plan.assignment {
+        out.write(KIT_FILES, format!("{}\n{kit_files}", assignment.tests_hash))?;
+    }
+    match arguments.shard {
+        Some(shard) if arguments.is_sharded() => {
+            shard_tables::write(&out, shard.number, &plan.decisions.late)?
+        }
+        _ => shard_tables::remove(&out)?,
+    }
     Ok(out)
 }
 
@@ -144,8 +171,23 @@ fn check_reuse(earlier: &Plan, plan: &Plan, arguments: &GradeArguments) -> Resul
     Ok(())
 }
 
+/// Names the files in which the kit differs from that of the `earlier` plan, if those were recorded.
+fn changed_kit_files(out: &Path, earlier: &Plan, kit_files: &str) -> Option<String> {
+    let recorded = fs::read_to_string(out.join(KIT_FILES)).ok()?;
+    let old = recorded.strip_prefix(&format!("{}\n", earlier.assignment.as_ref()?.tests_hash))?;
+    let changed = kit_hash::changed(old, kit_files);
+    changed.first()?;
+    Some(format!("These files differ: {}. Files in {} never count.", shortened(&changed), kit_hash::NOTES))
+}
+
 /// Asks before regrading `only` makes other results stop counting. Without a terminal, warns instead.
-fn confirm_outdating(out: &Path, earlier: &Plan, plan: &Plan, only: &str) -> Result<(), Error> {
+fn confirm_outdating(
+    out: &Path,
+    earlier: &Plan,
+    plan: &Plan,
+    only: &str,
+    changed: Option<String>,
+) -> Result<(), Error> {
     let Some((old, new)) = earlier.assignment.as_ref().zip(plan.assignment.as_ref()) else { return Ok(()) };
     let is_outdated = |name: &&String| {
         let result = results::read(out, name);
@@ -166,9 +208,10 @@ fn confirm_outdating(out: &Path, earlier: &Plan, plan: &Plan, only: &str) -> Res
         None => "the kit has changed since they were graded".into(),
     };
     let text = folded(&format!(
-        "warning: the results of {} will no longer count, because {cause}.\n\
+        "warning: the results of {} will no longer count, because {cause}.{}\n\
          Undo the change and repeat this command, or grade the class again without --only.",
-        shortened(&outdated)
+        shortened(&outdated),
+        changed.map(|changed| format!("\n{changed}")).unwrap_or_default()
     ));
     if !confirm(&text)? {
         say(&text);

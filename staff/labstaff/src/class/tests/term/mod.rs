@@ -1,4 +1,8 @@
 //! A model-based test of a term. After each random command, the model predicts every export, or why it is refused.
+//!
+//! `assistant.rs` adds a second copy of the folder, new names and new uploads.
+
+mod assistant;
 
 use std::fs;
 
@@ -15,6 +19,8 @@ const STUDENTS: [&str; 3] = ["ann", "bob", "cy"];
 
 /// The points of [`TESTS`].
 const POINTS: [u32; 3] = [1, 3, 3];
+
+const DISAGREE: &str = "the shards disagree";
 
 /// The class's results folder, and those of two other machines.
 const FOLDERS: [&str; 3] = ["out", "one", "two"];
@@ -58,9 +64,16 @@ struct Folder {
     weights: [Weight; 3],
     appeals: [i32; 3],
     summary: Option<(Work, Grades)>,
+    /// The late days with which each shard has run since the class was last complete.
+    shard_days: [Option<[u32; 3]>; 2],
 }
 
 impl Folder {
+    fn shards_disagree(&self) -> bool {
+        let is_decided = self.decided.is_some_and(|decided| decided.days.is_some());
+        !is_decided && matches!(self.shard_days, [Some(first), Some(second)] if first != second)
+    }
+
     fn lateness(&self) -> Lateness {
         let decided = self.decided.unwrap_or_default();
         Lateness {
@@ -73,27 +86,16 @@ impl Folder {
     fn grades(&self) -> Option<(Work, Grades)> {
         let work = self.plan.filter(|work| work.map(Some) == self.results)?;
         let lateness = self.lateness();
-        let mut grades = Grades::default();
-        for (student, (points, maximum)) in grades.iter_mut().enumerate() {
-            for (test, weight) in self.weights.into_iter().enumerate() {
-                let worth = if let Weight::Points(worth) = weight { worth } else { POINTS[test] };
-                *maximum += worth;
-                if test < work[student] || matches!(weight, Weight::Full) {
-                    *points += worth;
-                }
-            }
-            let percent = lateness.days.unwrap_or_default()[student] * lateness.percent?;
-            *points -= *points * percent.min(100) / 100;
-            *points = points.saturating_add_signed(self.appeals[student]).min(*maximum);
-        }
-        Some((work, grades))
+        let percents = lateness.days.unwrap_or_default().map(|days| days * lateness.percent.unwrap_or(0));
+        Some((work, grades_for(work, self.weights, percents, self.appeals)))
     }
 
     /// Returns false if it is refused. `percent` is the catalogue's.
     fn collect(&mut self, decision: Decision, percent: u32) -> bool {
-        if self.grades().is_none() {
+        if self.grades().is_none() || (self.shards_disagree() && !matches!(decision, Decision::LateDays(_))) {
             return false;
         }
+        self.shard_days = [None; 2];
         self.defaults = self.lateness();
         match decision {
             Decision::Nothing => {}
@@ -106,6 +108,23 @@ impl Folder {
         self.summary = self.grades();
         true
     }
+}
+
+/// `percents` are each student's penalty.
+fn grades_for(work: Work, weights: [Weight; 3], percents: [u32; 3], appeals: [i32; 3]) -> Grades {
+    let mut grades = Grades::default();
+    for (student, (points, maximum)) in grades.iter_mut().enumerate() {
+        for (test, weight) in weights.into_iter().enumerate() {
+            let worth = if let Weight::Points(worth) = weight { worth } else { POINTS[test] };
+            *maximum += worth;
+            if test < work[student] || matches!(weight, Weight::Full) {
+                *points += worth;
+            }
+        }
+        *points -= *points * percents[student].min(100) / 100;
+        *points = points.saturating_add_signed(appeals[student]).min(*maximum);
+    }
+    grades
 }
 
 /// A run of `grade`.
@@ -183,11 +202,18 @@ impl Term {
 
         let percent = self.percent();
         let folder = &mut self.folders[run.folder];
+        if run.shard.is_none() && run.days.is_none() && folder.shards_disagree() {
+            return assert_refused(result, DISAGREE);
+        }
         let earlier = folder.lateness();
         folder.defaults =
             Lateness { percent: earlier.percent.or(Some(percent)), days: run.days.or(earlier.days) };
         if run.shard.is_none() && folder.decided.is_some() {
             folder.decided = Some(folder.defaults);
+        }
+        match run.shard {
+            Some(shard) => folder.shard_days[shard] = Some(folder.defaults.days.unwrap_or_default()),
+            None => folder.shard_days = [None; 2],
         }
         folder.plan = Some(self.work);
         folder.summary = None;
@@ -223,6 +249,9 @@ impl Term {
         for (result, new) in out.results.iter_mut().zip(copied.results) {
             *result = new.or(*result);
         }
+        for (days, new) in out.shard_days.iter_mut().zip(copied.shard_days) {
+            *days = new.or(*days);
+        }
     }
 
     /// If it `is_cut_short`, the command stops at the first change to Bob's files.
@@ -235,8 +264,9 @@ impl Term {
             self.course.collect_with(&options)
         };
         let percent = self.percent();
+        let is_disputed = self.folders[0].shards_disagree() && !matches!(decision, Decision::LateDays(_));
         if !self.folders[0].collect(decision, percent) {
-            assert_refused(result, "have no result yet");
+            assert_refused(result, if is_disputed { DISAGREE } else { "have no result yet" });
         } else if result.is_err() {
             assert_refused(result, "bob.txt");
             self.folders[0].summary = None;
@@ -252,6 +282,7 @@ impl Term {
     fn check(&self) -> &'static str {
         let out = &self.folders[0];
         let cause = match (out.grades(), out.summary) {
+            _ if out.shards_disagree() => DISAGREE,
             (None, _) => "have no result yet",
             (_, None) => "no complete results",
             (grades, summary) if grades != summary => "have changed since",
@@ -315,7 +346,8 @@ fn every_export_has_the_models_grades_after_any_sequence_of_commands() {
             term.hand_in(student, student + 1);
         }
         for shard in 0..2 {
-            term.grade(Run { folder: shard + 1, shard: Some(shard), ..Run::default() });
+            let days = (seed % 4 == 0).then_some([shard as u32, 0, 1]);
+            term.grade(Run { folder: shard + 1, shard: Some(shard), days, ..Run::default() });
             term.copy(shard + 1);
         }
         for _ in 0..30 {
@@ -342,7 +374,7 @@ fn every_export_has_the_models_grades_after_any_sequence_of_commands() {
         }
     }
     assert!(2 * outcomes.iter().filter(|outcome| **outcome == "exported").count() > outcomes.len());
-    for cause in ["have no result yet", "no complete results", "have changed since"] {
+    for cause in ["have no result yet", "no complete results", "have changed since", DISAGREE] {
         assert!(outcomes.contains(&cause), "{cause}");
     }
 }

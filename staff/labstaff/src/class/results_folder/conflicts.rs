@@ -1,0 +1,75 @@
+//! Finds the decisions that were lost when another results folder was copied over this one.
+//!
+//! That replaces `class-decisions.json`, but only adds to the folder of its copies. So a copy that it does not list is from
+//! another history.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use lab::Error;
+use laboutput::internal::quoted;
+
+use super::decisions_file::{DECISIONS, Record};
+use super::plan::Plan;
+use crate::class::decisions::Decisions;
+use crate::class::decisions::differences::differences;
+use crate::class::decisions::setting::Setting;
+use crate::folder::{entries, file_name};
+use crate::stderr::{folded, near};
+
+/// Checks that no unlisted copy in `out` has a decision that `plan` lacks, unless the command has `decided` it anew. Returns
+/// the names of the unlisted copies.
+pub(crate) fn check(out: &Path, plan: &Plan, decided: &[Setting]) -> Result<Vec<String>, Error> {
+    let folder = out.join(DECISIONS);
+    let listed: BTreeSet<String> = Record::read(out)?.into_iter().flat_map(|record| record.copies).collect();
+    let mut unlisted = BTreeMap::new();
+    for file in entries(&folder).unwrap_or_default() {
+        let name = file_name(&file);
+        // A Mac may add files such as `._1-a.json`.
+        if name.ends_with(".json") && !name.starts_with('.') && !listed.contains(&name) {
+            unlisted.extend(Record::read_file(&file)?.map(|copy| (name, copy)));
+        }
+    }
+    let superseded: BTreeSet<&String> =
+        unlisted.values().flat_map(|copy| copy.copies.iter().rev().skip(1)).collect();
+    let mut lines = String::new();
+    let mut settings = BTreeSet::new();
+    let mut files = BTreeSet::new();
+    for (name, copy) in unlisted.iter().filter(|(name, _)| !superseded.contains(name)) {
+        let base = match copy.copies.iter().rfind(|name| listed.contains(*name)) {
+            Some(common) => Record::read_file(&folder.join(common)).ok().flatten().map(|base| base.decisions),
+            None => Some(Decisions::default()),
+        };
+        for difference in differences(&plan.decisions, &copy.decisions, base.as_ref(), &plan.authors()) {
+            if decided.contains(&difference.setting) {
+                continue;
+            }
+            for line in difference.only_other {
+                lines += &format!("\nonly in a copy: {line}");
+            }
+            for line in difference.only_current {
+                lines += &format!("\nonly in {DECISIONS}.json: {line}");
+            }
+            settings.insert(difference.setting);
+            files.extend(copy.copies.iter().chain([name]).filter(|name| unlisted.contains_key(*name)));
+        }
+    }
+    if settings.is_empty() {
+        return Ok(unlisted.keys().cloned().collect());
+    }
+    // The options that the command has must be repeated, because it changes nothing.
+    settings.extend(decided.iter().cloned());
+    let options: Vec<String> = settings.iter().map(Setting::option).collect();
+    let files: String =
+        files.iter().map(|name| format!("\n    {}", near(&folder.join(name)).display())).collect();
+    let text = format!(
+        "{DECISIONS}.json has lost decisions, as after copying another results folder over this one:{lines}\nTo settle \
+         this, pass what should count:"
+    );
+    Err(Error::Usage(format!(
+        "{}\n    cargo lab collect {} {}\n  To keep {DECISIONS}.json as it is instead, delete:{files}",
+        folded(&text),
+        quoted(near(out)),
+        options.join(" ")
+    )))
+}
