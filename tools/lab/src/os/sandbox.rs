@@ -26,8 +26,8 @@ const SYSTEM: [&str; 10] = [
     "/etc/ld.so.conf",
 ];
 
-/// The parts of cargo's home that a build reads. The rest may contain credentials.
-const OF_CARGO: [&str; 5] = ["bin", "config.toml", "env", "git", "registry"];
+/// The parts of cargo's home that a build reads. The rest may contain credentials, and so may a file that `config` includes.
+const OF_CARGO: [&str; 6] = ["bin", "config", "config.toml", "env", "git", "registry"];
 
 /// The address space limit for a test, in KiB. The largest test needs a tenth of this.
 const MEMORY: u64 = 8 << 20;

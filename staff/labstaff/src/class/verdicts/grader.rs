@@ -28,7 +28,7 @@ use super::unscored::Unscored;
 use crate::class::intake::submission::Submission;
 use crate::class::overview::table;
 use crate::class::results_folder::plan::Plan;
-use crate::stderr::say;
+use crate::stderr::{folded, say};
 
 /// A layer of protection against malicious submissions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -45,6 +45,11 @@ pub(crate) enum Layer {
 
 /// The kit package that depends on the students' crates.
 const HARNESS: &str = "harness";
+
+/// What to do if the kit builds, but in no sandbox.
+const HIDDEN_BY_SANDBOX: &str = "Nothing was graded. The kit does build outside the sandbox, which sees only Cargo's `config.toml` or \
+    `config`, and no file that they include or name. Move the settings that the build needs into that file, or set CARGO_HOME to \
+    another folder. To run submissions without protection, pass `--without bubblewrap,kernel` to `cargo lab grade`.";
 
 /// The outcome of building a submission and running some of its tests.
 enum Ran {
@@ -129,22 +134,10 @@ impl Grading for Grader<'_> {
             return Ok(());
         }
         let kit = lab::internal::for_submissions(self.tree.kit().clone());
-        let marker = BuildMarker { file: kit.target().join("kit-was-built"), what: self.what_is_built() };
-        if !marker.is_set() {
-            say("building the kit; the first time this takes a few minutes");
-            self.tree.lay_over(&Overlay::default())?;
-        }
-        let place = match self.sandbox_of(&kit) {
-            Ok(inside)
-                if marker.check(|| self.build(&inside, &self.tests, &mut String::new()).is_ok())? =>
-            {
-                inside
-            }
-            other => {
-                // If the errors also occur outside the sandbox, the kit is at fault.
-                self.tree.lay_over(&Overlay::default())?;
-                build::stages(self.catalog, &kit, &self.tests, self.code, None).map_err(as_kit_error)?;
-                let why = other.err().unwrap_or_else(|| "the kit cannot be built in the sandbox".into());
+        let place = match self.sandboxes_of(&kit) {
+            Ok(sandboxes) => self.first_that_builds(&kit, sandboxes)?,
+            Err(why) => {
+                self.build_unconfined(&kit)?;
                 say(&format!("{}: {why}", table::NOT_SANDBOXED));
                 kit
             }
@@ -225,16 +218,57 @@ impl<'a> Grader<'a> {
     }
 
     /// Everything that determines whether the kit must be rebuilt.
-    fn what_is_built(&self) -> String {
+    fn what_is_built(&self, sandbox: &Sandbox) -> String {
         let compiler =
             Command::new("rustc").arg("-vV").output().map(|output| output.stdout).unwrap_or_default();
         let stages: BTreeSet<&str> = self.tests.iter().map(|test| test.stage()).collect();
         let compiler = String::from_utf8_lossy(&compiler);
-        format!("{} {} {stages:?} {:?}\n{compiler}", self.kit_hash, self.code.name, self.without)
+        let layers = (sandbox.has_bubblewrap(), sandbox.has_kernel_confinement());
+        format!("{} {} {stages:?} {:?} {layers:?}\n{compiler}", self.kit_hash, self.code.name, self.without)
     }
 
-    /// The sandboxed work tree, or the reason no sandbox is available.
-    fn sandbox_of(&self, kit: &Kit) -> Result<Kit, String> {
+    /// The work tree in the first of the `sandboxes` in which the kit builds.
+    fn first_that_builds(&self, kit: &Kit, sandboxes: Vec<Sandbox>) -> Result<Kit, Error> {
+        let mut failures = Vec::new();
+        for sandbox in sandboxes {
+            let marker =
+                BuildMarker { file: kit.target().join("kit-was-built"), what: self.what_is_built(&sandbox) };
+            let layer = if sandbox.has_bubblewrap() { "Bubblewrap" } else { "Landlock" };
+            let inside = kit.clone().inside(sandbox);
+            if !marker.is_set() {
+                say("building the kit; the first time this takes a few minutes");
+                self.tree.lay_over(&Overlay::default())?;
+                let mut errors = String::new();
+                match self.build(&inside, &self.tests, &mut errors) {
+                    Ok(_) => marker.set()?,
+                    Err(interrupted @ Error::Interrupted(_)) => return Err(interrupted),
+                    Err(error) => {
+                        let errors = if errors.trim().is_empty() { error.to_string() } else { errors };
+                        failures.push(format!(
+                            "the kit does not build under {layer}. Cargo says:\n{}",
+                            errors.trim_end()
+                        ));
+                        continue;
+                    }
+                }
+            }
+            for failure in &failures {
+                say(&format!("{failure}\n{}", table::ONLY_LANDLOCK));
+            }
+            return Ok(inside);
+        }
+        // If the errors also occur outside the sandbox, the kit is at fault.
+        self.build_unconfined(kit)?;
+        Err(Error::Usage(format!("{}\n{}", failures[0], folded(HIDDEN_BY_SANDBOX))))
+    }
+
+    fn build_unconfined(&self, kit: &Kit) -> Result<(), Error> {
+        self.tree.lay_over(&Overlay::default())?;
+        build::stages(self.catalog, kit, &self.tests, self.code, None).map(drop).map_err(as_kit_error)
+    }
+
+    /// The sandboxes that this machine has, strongest first, or the reason why it has none.
+    fn sandboxes_of(&self, kit: &Kit) -> Result<Vec<Sandbox>, String> {
         let has = |layer| !self.without.contains(&layer);
         let labconfine = if has(Layer::Kernel) { labconfine(kit) } else { Err("disabled".into()) };
         let bubblewrap = match has(Layer::Bubblewrap) {
@@ -253,7 +287,14 @@ impl<'a> Grader<'a> {
         // The compiler has no network access inside the sandbox.
         let fetched = kit.cargo().args(["fetch", "--quiet", "--locked"]).output();
         fetched.map_err(|error| format!("cannot run cargo: {error}"))?;
-        Ok(kit.clone().inside(Sandbox::new(kit.root(), kit.target(), bubblewrap.is_ok(), labconfine.ok())?))
+        let mut sandboxes = Vec::new();
+        if bubblewrap.is_ok() {
+            sandboxes.push(Sandbox::new(kit.root(), kit.target(), true, labconfine.clone().ok())?);
+        }
+        if let Ok(labconfine) = labconfine {
+            sandboxes.push(Sandbox::new(kit.root(), kit.target(), false, Some(labconfine))?);
+        }
+        Ok(sandboxes)
     }
 
     /// Builds a submission for a replay.
@@ -388,12 +429,8 @@ impl BuildMarker {
         fs::read_to_string(&self.file).is_ok_and(|noted| noted == self.what)
     }
 
-    /// True if `build` has succeeded, now or in an earlier run.
-    fn check(&self, build: impl FnOnce() -> bool) -> Result<bool, Error> {
-        if !self.is_set() && build() {
-            disk::write(&self.file, &self.what)?;
-        }
-        Ok(self.is_set())
+    fn set(&self) -> Result<(), Error> {
+        disk::write(&self.file, &self.what)
     }
 }
 
@@ -490,13 +527,9 @@ mod tests {
     #[test]
     fn a_sandbox_is_used_only_after_the_kit_has_been_built_in_it() {
         let folder = tempfile::tempdir().unwrap();
-        let check = |what: &str, builds| {
-            BuildMarker { file: folder.path().join("marker"), what: what.into() }.check(|| builds).unwrap()
-        };
-        assert_eq!(
-            [false, false, true, false].map(|builds| check("kit", builds)),
-            [false, false, true, true]
-        );
-        assert!(!check("another kit", false));
+        let marker = |what: &str| BuildMarker { file: folder.path().join("marker"), what: what.into() };
+        assert!(!marker("kit").is_set());
+        marker("kit").set().unwrap();
+        assert!(marker("kit").is_set() && !marker("another kit").is_set());
     }
 }
