@@ -1,6 +1,6 @@
 //! Reads the files of a kit.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -28,21 +28,34 @@ const BUILT: [&str; 8] = [
 /// In a student kit, a larger file is no input of a build, unless it is source code.
 const DATA_SIZE_MAX: u64 = 4 << 20;
 
-/// Reads a kit's files, keyed by relative path, except the files and folders in `without`.
+/// The folder of a course's hidden tests, which may be a link to a private repository.
+const HIDDEN: &str = "staff/hidden";
+
+/// Reads a kit's files, keyed by relative path, except the files and folders in `without`. A link is followed only if it is a
+/// source file or part of the hidden tests, because any other may lead to submissions or results.
 pub fn read_kit(kit: &Kit, without: &[PathBuf]) -> Result<BTreeMap<PathBuf, Vec<u8>>, Error> {
-    let is_part = |path: &Path| {
-        let inside = path_in(kit, path);
-        path != kit.target() && !NOT_COPIED.map(Path::new).contains(&&*inside) && !without.contains(&inside)
+    let is_part = |entry: &DirEntry| {
+        let inside = path_in(kit, entry.path());
+        entry.path() != kit.target()
+            && entry.file_name() != ".git"
+            && !NOT_COPIED.map(Path::new).contains(&&*inside)
+            && !without.contains(&inside)
     };
     let mut files = BTreeMap::new();
-    for entry in below(kit.root()).into_iter().filter_entry(|entry| is_part(entry.path())) {
-        let entry = readable(entry)?;
-        if entry.file_type().is_file() {
+    let mut folders = vec![kit.root().to_owned()];
+    let mut followed = BTreeSet::new();
+    while let Some(folder) = folders.pop() {
+        for entry in below(&folder).into_iter().filter_entry(is_part) {
+            let entry = readable(entry)?;
             let path = entry.path();
-            files.insert(
-                path_in(kit, path),
-                fs::read(path).map_err(|error| Error::file("read", path, &error))?,
-            );
+            let inside = path_in(kit, path);
+            let is_followed = entry.path_is_symlink()
+                && (inside.starts_with(HIDDEN) || path.extension() == Some("rs".as_ref()));
+            if entry.file_type().is_file() || (is_followed && path.is_file()) {
+                files.insert(inside, fs::read(path).map_err(|error| Error::file("read", path, &error))?);
+            } else if is_followed && path.is_dir() && followed.insert(path.canonicalize().ok()) {
+                folders.push(path.to_owned());
+            }
         }
     }
     Ok(files)
@@ -81,6 +94,29 @@ fn path_in(kit: &Kit, path: &Path) -> PathBuf {
 #[cfg(all(test, unix))]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_hidden_tests_may_be_a_link_but_other_links_are_not_followed() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = |name: &str| folder.path().join(name);
+        for name in ["private/exam.rs", "private/.git/HEAD", "results/secret.txt", "kit/staff/a"] {
+            lab::os::disk::write(&path(name), name).unwrap();
+        }
+        for (link, target) in [
+            ("kit/staff/hidden", "private"),
+            ("private/cycle", "private"),
+            ("private/.#exam.rs", "none"),
+            ("kit/results", "results"),
+            ("kit/own.rs", "private/exam.rs"),
+        ] {
+            std::os::unix::fs::symlink(path(target), path(link)).unwrap();
+        }
+        let files = read_kit(&Kit::at(path("kit"), path("kit/target")), &[]).unwrap();
+        assert_eq!(
+            Vec::from_iter(files.keys()),
+            ["own.rs", "staff/a", "staff/hidden/exam.rs"].map(Path::new)
+        );
+    }
 
     #[test]
     fn a_students_links_are_followed_and_their_other_files_are_not_read() {
