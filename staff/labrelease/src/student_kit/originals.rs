@@ -49,6 +49,7 @@ fn read_into(root: &Path, path: &str, files: &mut Files) -> Result<(), String> {
         // Leftovers from an editor, a build or a failed test are not part of any kit.
         let is_leftover = name.ends_with(".snap.new")
             || name.starts_with("._")
+            || name.starts_with(".#")
             || ["target", ".git", ".DS_Store", "Thumbs.db", "desktop.ini"].contains(&&*name);
         if !is_leftover && (!name.starts_with('.') || Path::new(path).starts_with(COURSE_FILES)) {
             read_into(root, &format!("{path}/{name}"), files)?;

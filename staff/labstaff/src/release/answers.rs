@@ -87,8 +87,8 @@ pub(super) fn check(
         Vec::from_iter(refused.iter().map(|one| Requested::entry(one.path, one.checksum, &one.name)));
     entries.dedup();
     let advice = format!(
-        "Remove that content, or move its file to staff/. If students should get some of\n\
-         it, such as a test double, add its line to {ALLOWED}:"
+        "Remove that content, or move its file to staff/notes. If students should get\n\
+         some of it, such as a test double, add its line to {ALLOWED}:"
     );
     let found = describe("these files may give students an answer, or private data:", &refused);
     Err(found + list(&advice, entries).trim_end())

@@ -9,6 +9,7 @@ use labrelease::Files;
 use lab::kit::prerequisites::{END_OF_CORE, includes, is_standard};
 
 use super::course::list;
+use super::test_functions::hidden;
 use crate::stderr::shortened;
 
 /// One language of the book.
@@ -68,7 +69,7 @@ pub(super) fn adapt(catalog: &Catalog, files: &mut Files) {
     }
 }
 
-/// A warning that names each page which mentions a test that students lack. Empty if there is none.
+/// A warning that names each file which mentions a test that students lack. Empty if there is none.
 pub(super) fn missing_tests(staffs: &Catalog, released: &Catalog, files: &Files) -> String {
     let is_missing = |word: &&str| {
         let Some((stage, name)) = word.split_once("::") else { return false };
@@ -77,14 +78,34 @@ pub(super) fn missing_tests(staffs: &Catalog, released: &Catalog, files: &Files)
             released.tests_of(stage).filter_map(|test| test.task).any(|task| name == format!("task_{task}"));
         (staffs.stage(stage).is_some() || is_standard(stage)) && released.test(word).is_none() && !is_task
     };
+    let mut names = BTreeSet::new();
+    for test in hidden(staffs, released) {
+        if released.tests.iter().all(|public| public.function() != test.function()) {
+            names.insert(test.function());
+        }
+    }
+    let ids: BTreeSet<&str> = hidden(staffs, released).iter().map(|test| test.id.as_str()).collect();
     let mut lines = Vec::new();
-    for (path, content) in
-        files.iter().filter(|(path, _)| path.ends_with(".md") || path.ends_with("hints.toml"))
-    {
-        let text = String::from_utf8_lossy(content);
-        let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && !"_:".contains(letter));
-        let mut tests = BTreeSet::from_iter(words.map(|word| word.trim_matches(':')).filter(is_missing));
-        if let Ok(hints) = Hints::read(&text) {
+    for (path, content) in files {
+        // Code may have made-up IDs, as in examples.
+        let is_page = path.ends_with(".md") || path.ends_with("hints.toml");
+        if !is_page && ids.is_empty() {
+            continue;
+        }
+        let text = String::from_utf8_lossy(content).replace('\0', "");
+        if !is_page && !names.iter().chain(&ids).any(|name| text.contains(name)) {
+            continue;
+        }
+        let mut tests = BTreeSet::new();
+        for word in text.split(|letter: char| !letter.is_ascii_alphanumeric() && !"_:".contains(letter)) {
+            let word = word.trim_matches(':');
+            if ids.contains(word) || (is_page && is_missing(&word)) {
+                tests.insert(word);
+            } else {
+                tests.extend(word.split(':').filter(|part| names.contains(part)));
+            }
+        }
+        if is_page && let Ok(hints) = Hints::read(&text) {
             let hinted = staffs.tests.iter().filter(|test| hints.of_test(test).is_some());
             tests.extend(hinted.map(|test| test.id.as_str()).filter(is_missing));
         }
@@ -93,7 +114,7 @@ pub(super) fn missing_tests(staffs: &Catalog, released: &Catalog, files: &Files)
         );
     }
     list(
-        "warning: these pages mention tests that students do not have. Run\n\
+        "warning: these files mention tests that students do not have. Run\n\
          `cargo lab refresh --quick`, and delete the rest, or put it between markers:",
         lines,
     )
@@ -171,6 +192,15 @@ mod tests {
         for line in ["/zh/2a-rules.md:\n    2a::held_votes", "/hints.toml:\n    2a::wins_once"] {
             assert!(warning.contains(line), "{warning}");
         }
+        released.tests.retain(|test| test.id != "2a::fault_storm");
+        let files = [
+            ("a.toml", "# held_votes is for the exam"),
+            ("b.rs", "// See 2a::fault_storm."),
+            ("c.rs", "fn fault_storm() {} fn withheld_votes() {}"),
+        ];
+        let warning =
+            missing_tests(&staffs, &released, &files.map(|(path, text)| (path.into(), text.into())).into());
+        assert!(warning.ends_with("  a.toml:\n    held_votes\n  b.rs:\n    2a::fault_storm\n"), "{warning}");
     }
 
     #[test]

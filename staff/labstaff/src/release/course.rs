@@ -1,6 +1,6 @@
 //! A course's own files, and the lists of what it has changed in the kit.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::path::Path;
 use std::process::Command;
@@ -20,6 +20,8 @@ pub(super) struct Repository<'a> {
     root: &'a Path,
     /// The tracked files, and whether each is executable.
     tracked: BTreeMap<String, bool>,
+    /// The files with a merge conflict.
+    pub(super) unmerged: BTreeSet<String>,
 }
 
 /// The output of a Git command; empty without Git or a repository.
@@ -47,9 +49,24 @@ impl<'a> Repository<'a> {
         // The kit's version needs these two.
         git(root, &["--no-optional-locks", "status", "--porcelain", "--untracked-files=no", "--", "."])?;
         git(root, &["rev-list", "-1", "--ignore-missing", "HEAD", "--", "."])?;
-        let entries = index.split('\0').filter_map(|entry| entry.split_once('\t'));
-        let tracked = entries.map(|(fields, path)| (path.to_owned(), fields.starts_with("100755"))).collect();
-        Ok(Repository { root, tracked })
+        let mut repository = Repository { root, tracked: BTreeMap::new(), unmerged: BTreeSet::new() };
+        for (fields, path) in index.split('\0').filter_map(|entry| entry.split_once('\t')) {
+            repository.tracked.insert(path.into(), fields.starts_with("100755"));
+            // The last field is the stage of a merge.
+            if !fields.ends_with(" 0") {
+                repository.unmerged.insert(path.into());
+            }
+        }
+        Ok(repository)
+    }
+
+    /// The untracked files and folders that Git ignores.
+    pub(super) fn ignored(&self) -> Result<Vec<String>, String> {
+        let paths = git(
+            self.root,
+            &["ls-files", "--others", "--ignored", "--exclude-standard", "--directory", "-z"],
+        )?;
+        Ok(paths.split_terminator('\0').map(String::from).collect())
     }
 
     /// Lists the files that the course adds to the kit, and the committed files that students will not get.

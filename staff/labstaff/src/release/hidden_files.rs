@@ -4,17 +4,30 @@ use labrelease::student_kit::internal::{HiddenCode, dangling_code, unresolved_co
 use labrelease::student_kit::{ALLOWED, Requested, Untracked, checksum};
 
 use super::course::list;
+use super::test_functions::TO_PUBLISH;
 
 const REMARK: &str = "unknown file";
 
-/// With `as_it_is`, an unknown file only gets a warning, which is returned.
-pub(super) fn check(found: &Untracked, requested: &Requested, as_it_is: bool) -> Result<String, String> {
-    if !dangling_code(found).is_empty() {
-        return Err(list(
-            "the students' kit would not compile, because these lines\nneed hidden code:",
-            dangling_code(found),
-        ) + "Put each between the lines\n  // release: omit begin\n  // release: omit end");
+pub(super) fn check_dangling(found: &Untracked) -> Result<(), String> {
+    if dangling_code(found).is_empty() {
+        return Ok(());
     }
+    let lines = list(
+        "the students' kit would not compile, because these lines\nneed hidden code:",
+        dangling_code(found),
+    );
+    Err(format!(
+        "{lines}Put each between the lines\n  // release: omit begin\n  // release: omit end\n{TO_PUBLISH}"
+    ))
+}
+
+/// Only for a course without a list of released files, where an unknown file could get out. With `as_it_is`, it only gets a
+/// warning, which is returned.
+pub(super) fn check_unresolved(
+    found: &Untracked,
+    requested: &Requested,
+    as_it_is: bool,
+) -> Result<String, String> {
     let mut doubts = Vec::new();
     let mut entries = Vec::new();
     for HiddenCode { path, line, text } in unresolved_code(found) {

@@ -21,9 +21,6 @@ use crate::stderr::folded;
 static LINES: LazyLock<BTreeSet<&str>> =
     LazyLock::new(|| include_str!("../../released-paths.txt").lines().collect());
 
-/// The only file of the tests in which raftlab itself has marked regions, and their number.
-const OWN_REGIONS: (&str, usize) = ("tests/harness/src/graded.rs", 2);
-
 /// True for a path in a student kit that raftlab itself releases.
 pub(super) fn is_released_by_raftlab(path: &str) -> bool {
     LINES.contains(path)
@@ -47,7 +44,8 @@ pub(super) fn hidden_by(
     for (path, regions) in marked_regions(found) {
         let is_test =
             staffs.stages.iter().any(|stage| Path::new(path).starts_with(test_functions::folder_of(stage)));
-        if is_test && (path.as_str(), *regions) != OWN_REGIONS {
+        // Raftlab itself has marked some regions.
+        if is_test && !LINES.contains(&*format!("%{path}:{regions}")) {
             return Ok(Some(format!("lines of {path}")));
         }
     }
@@ -60,6 +58,18 @@ pub(super) fn hidden_by(
         }
     }
     Ok(None)
+}
+
+/// The course's untracked files that are among the `ignored` files and folders, and that it has not published.
+pub(super) fn ignored(found: &Untracked, ignored: &[String], requested: &Requested) -> Vec<String> {
+    let mut paths = Vec::new();
+    for path in &found.included {
+        let is_ignored = ignored.iter().any(|entry| Path::new(path).starts_with(entry));
+        if is_ignored && !is_released_by_raftlab(path) && !is_published(requested, path) {
+            paths.push(path.clone());
+        }
+    }
+    paths
 }
 
 /// Checks that each of a kit's `files` is listed. `hidden` is what the course hides.

@@ -6,6 +6,7 @@ mod contents;
 mod course;
 mod hidden_files;
 mod listed;
+mod merges;
 mod prebuilt;
 mod prerequisites;
 mod solutions;
@@ -26,7 +27,7 @@ use lab::{Error, terminal};
 use labgrading::internal::FullCatalog;
 use labgrading::{Catalog, Lab};
 use lablauncher::code::SOLUTION;
-use labrelease::student_kit::{self, CATALOG, COURSE_FILES, Requested, Untracked, version};
+use labrelease::student_kit::{self, CATALOG, COURSE_FILES, Requested, version};
 use labrelease::{Files, tasks};
 
 use self::contents::Contents;
@@ -122,7 +123,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
         let solved =
             if start.is_some() || arguments.as_it_is { solutions::added(old, &files) } else { Vec::new() };
         let is_intended = solved.is_empty() || (!arguments.force && solutions::confirm(&solved)?);
-        update::publish(&place, &files, &identity, arguments.force)?;
+        update::publish(&place, old, &files, &identity, arguments.force)?;
         terminal::put(note);
         match is_intended {
             true => terminal::put(update::advice(old, &files)),
@@ -211,7 +212,7 @@ fn checked_files(
 ) -> Result<Files, Error> {
     let progress = Progress::new("checking the kit's files");
     let requested = Requested::by_course(kit.root()).map_err(unwritten)?;
-    let (skeletons, found) = read_files(kit, &requested, as_it_is, &progress)?;
+    let (skeletons, hidden) = read_files(catalog, kit, repository, &requested, as_it_is, &progress)?;
     let detector = answers::detector(kit, &skeletons)?;
     let mut files = skeletons.clone();
     if let Some(start) = start {
@@ -230,10 +231,11 @@ fn checked_files(
     own.retain(|path, content| !is_graded(path) || skeletons.get(path) == Some(content));
     let mut warnings = check_content(&own, as_it_is).map_err(refusal)?;
     test_functions::check(released, &files).map_err(refusal)?;
-    if let Some(hidden) = listed::hidden_by(kit.root(), catalog, released, &found)? {
+    if let Some(hidden) = hidden {
         listed::check(&files, &requested, &hidden).map_err(refusal)?;
     }
     warnings += &book::missing_tests(catalog, released, &files);
+    warnings += &merges::conflict_markers(&files);
     book::adapt(released, &mut files);
     book::fall_back_to_english(&mut files, |page| is_translated(kit, page));
     let files = repository.install(files).map_err(refusal)?;
@@ -310,22 +312,38 @@ fn unwritten(why: String) -> Error {
     Error::Kit(format!("{why}\nnothing was written"))
 }
 
-/// Reads the files for students, and names those that may be there by accident.
+/// Reads the files for students, and names those that may be there by accident. Also returns [`listed::hidden_by`].
 fn read_files(
+    catalog: &Catalog,
     kit: &Kit,
+    repository: &Repository<'_>,
     requested: &Requested,
     as_it_is: bool,
     progress: &Progress,
-) -> Result<(Files, Untracked), Error> {
-    let (files, untracked) = student_kit::files_and_untracked(kit.root()).map_err(unwritten)?;
-    let warning = hidden_files::check(&untracked, requested, as_it_is)
-        .map_err(|why| Error::Usage(format!("{why}\nnothing was written")))?;
+) -> Result<(Files, Option<String>), Error> {
+    let refusal = |why| Error::Usage(format!("{why}\nnothing was written"));
+    merges::check(&repository.unmerged).map_err(refusal)?;
+    let (mut files, mut untracked) = student_kit::files_and_untracked(kit.root()).map_err(unwritten)?;
+    hidden_files::check_dangling(&untracked).map_err(refusal)?;
+    let hidden = listed::hidden_by(kit.root(), catalog, &Catalog::read(&catalog_text(&files))?, &untracked)?;
+    let mut ignored = Vec::new();
+    let mut warning = String::new();
+    if hidden.is_some() {
+        ignored = listed::ignored(&untracked, &repository.ignored().map_err(unwritten)?, requested);
+        for path in &ignored {
+            files.remove(path);
+        }
+        untracked.included.retain(|path| files.contains_key(path));
+    } else {
+        warning = hidden_files::check_unresolved(&untracked, requested, as_it_is).map_err(refusal)?;
+    }
     if !warning.is_empty() {
         progress.make_room(|| say(warning.trim_end()));
     }
     for (title, paths) in [
         ("left out these untracked backups and uncompiled sources:", &untracked.left_out),
         ("left out these files, which only hidden code uses:", &untracked.hidden),
+        ("left out these files, which Git ignores and no `publish` line names:", &ignored),
         ("warning: these files are not in Git, but students will get them:", &untracked.included),
         ("warning: these backups are in Git, so students will get them:", &untracked.committed_backups),
     ] {
@@ -333,7 +351,7 @@ fn read_files(
             progress.make_room(|| say(&format!("{title}\n  {}", paths.join("\n  "))));
         }
     }
-    Ok((files, untracked))
+    Ok((files, hidden))
 }
 
 /// Adapts `files` to a course that starts at lab `start`.

@@ -9,6 +9,10 @@ use labgrading::{Catalog, Stage, Test};
 use labrelease::Files;
 use syn::{Item, UseTree};
 
+/// The end of each refusal that may meet someone who is making a hidden test public.
+pub(super) const TO_PUBLISH: &str =
+    "To make a hidden test public, see \"Hidden tests\" in\nhandouts/src/instructors-reference.md.";
+
 /// Checks the tests of every stage in `catalog` against a kit's files.
 pub(super) fn check(catalog: &Catalog, files: &Files) -> Result<(), String> {
     let (mut missing, functions) = (String::new(), functions_in(files));
@@ -23,7 +27,7 @@ pub(super) fn check(catalog: &Catalog, files: &Files) -> Result<(), String> {
     }
     match missing.is_empty() {
         true => Ok(()),
-        false => Err(format!("tests/catalog.toml lists tests that do not exist:{missing}")),
+        false => Err(format!("tests/catalog.toml lists tests that do not exist:{missing}\n{TO_PUBLISH}")),
     }
 }
 
@@ -61,7 +65,7 @@ pub(super) fn check_hidden(staffs: &Catalog, released: &Catalog, files: &Files) 
         true => Ok(()),
         false => Err(format!(
             "students would get the code of hidden tests:{leaks}\nMove each function to staff/hidden, and put its `mod` and `use` between\n  \
-             // release: omit begin\n  // release: omit end"
+             // release: omit begin\n  // release: omit end\n{TO_PUBLISH}"
         )),
     }
 }
@@ -189,7 +193,7 @@ tests = [{ name = "storm", title = "" }]
         assert_eq!(checked(&[("tests/x.rs", "fn storm() {} mod rules { fn rule() {} }")]), Ok(()));
         let missing = checked(&[("tests/x/main.rs", "// fn storm() {}\nfn rule() {}"), more]).unwrap_err();
         assert_eq!(
-            missing.lines().skip(1).collect::<Vec<_>>(),
+            missing.lines().skip(1).take(2).collect::<Vec<_>>(),
             ["  2x::rule: no `fn rule` in tests/x/rules.rs", "  2x::storm: no `fn storm` in tests/x/main.rs"]
         );
     }

@@ -30,13 +30,25 @@ pub(super) fn local_changes(folder: &Path, old: &Files) -> Result<Files, Error> 
     Ok(changes)
 }
 
-/// Updates the student kit at `place`.
-pub(super) fn publish(place: &Path, files: &Files, identity: &Identity, force: bool) -> Result<(), Error> {
+/// Updates the student kit `old` at `place`.
+pub(super) fn publish(
+    place: &Path,
+    old: &Files,
+    files: &Files,
+    identity: &Identity,
+    force: bool,
+) -> Result<(), Error> {
     let published = Kit::at(place.to_owned(), place.join("target"));
     pristine::update(&published, files, &files[pristine::ORIGINAL], force).map_err(|error| match error {
         Error::Usage(why) => Error::Usage(format!("{why}\nDid you omit an option of the last release?\nTo withdraw a solution that you added by mistake, use --force.")),
         other => other,
     })?;
+    // The files that begin with `kit-` only describe the others.
+    for (path, content) in files.iter().filter(|(path, _)| !path.starts_with("kit-")) {
+        if old.get(path).is_some_and(|earlier| earlier != content) {
+            terminal::put(format_args!("changed {path}\n"));
+        }
+    }
     terminal::put(format_args!("It now belongs to {identity}.\n"));
     Ok(())
 }

@@ -131,11 +131,16 @@ fn released_code_that_needs_a_hidden_module_stops_a_release() {
 }
 
 #[test]
-fn hidden_code_with_an_unknown_file_stops_a_release() {
+fn hidden_code_with_an_unknown_file_stops_a_release_only_without_the_list() {
+    const LIBRARY: &str = "labraft/src/lib.rs";
+    let listed = small_kit();
+    append(listed.path(), MAIN, &marked("include!(env!(\"EXAM\"));"));
+    release(listed.path(), &[], 0, "");
+
     let staffs = small_kit();
     let staffs = staffs.path();
-    let place = format!("{MAIN}:{}", read(&staffs.join(MAIN)).lines().count() + 2);
-    append(staffs, MAIN, &marked("include!(env!(\"EXAM\"));"));
+    let place = format!("{LIBRARY}:{}", read(&staffs.join(LIBRARY)).lines().count() + 2);
+    append(staffs, LIBRARY, &marked("include!(env!(\"EXAM\"));"));
     let (refusal, _) = release(staffs, &[], 2, &place);
     assert!(!refusal.contains("--as-it-is"), "{refusal}");
     release(staffs, &["--as-it-is"], 0, &place);
@@ -165,4 +170,42 @@ fn an_error_of_git_stops_a_release_but_its_absence_does_not() {
     }
     let without = release_with("PATH", path(kit.path()));
     assert!(without.status.success(), "{without:?}");
+}
+
+#[test]
+fn a_course_that_hides_anything_leaves_out_what_git_ignores() {
+    let staffs = small_kit();
+    let staffs = staffs.path();
+    hand_in(staffs, "", &[(".gitignore", "/for-students/exams/\n*.pdf\n"), ("staff/hidden/exam.rs", "")]);
+    commit_all(staffs);
+    hand_in(staffs, "for-students", &[("exams/final.md", SECRET), ("slides.pdf", "")]);
+    hand_in(staffs, "tests", &[("key.pdf", SECRET)]);
+    #[cfg(unix)]
+    std::os::unix::fs::symlink("me@laptop.123", staffs.join("for-students/.#syllabus.md"))
+        .expect("it is new");
+    append(staffs, "staff/release-allow.txt", "publish for-students/slides.pdf\n");
+    let listed = "no `publish` line names:\n  for-students/exams/final.md\n  tests/key.pdf\n";
+    let (_, files) = release(staffs, &[], 0, listed);
+    assert!(files.contains(&"slides.pdf".into()));
+}
+
+#[test]
+fn an_unfinished_merge_stops_a_release_and_its_markers_are_named_later() {
+    let staffs = small_kit();
+    let staffs = staffs.path();
+    let commit = |text: &str| {
+        hand_in(staffs, "for-students", &[("syllabus.md", text)]);
+        commit_all(staffs);
+    };
+    commit("Monday\n");
+    git(staffs, "branch other");
+    commit("Tuesday\n");
+    git(staffs, "checkout --quiet other");
+    commit("Friday\n");
+    let mut merge = std::process::Command::new("git");
+    merge.current_dir(staffs).args(["-c", "user.name=a", "-c", "user.email=a@example.com", "merge", "-"]);
+    assert_eq!(merge.output().expect("Git can be run").status.code(), Some(1));
+    release(staffs, &[], 2, "These files have conflicts:\n  for-students/syllabus.md\n");
+    commit_all(staffs);
+    release(staffs, &[], 0, "the markers of a merge conflict:\n  for-students/syllabus.md\n");
 }
