@@ -30,7 +30,7 @@ fn two_votes_in_one_term() {
     run().accept(0, &for_1).accept(0, &for_1).accept(0, &for_2).violates(rule::ONE_VOTE, "for S1 and for S2");
     let elected = || run().elect(0, 1, &[]);
     elected().accept(0, &for_1).send(0, &heartbeat(0, 1)).violates(rule::ONE_VOTE, "but then sent");
-    elected().send(0, &heartbeat(0, 1)).accept(0, &for_1).violates(rule::ONE_VOTE, "for S0 and for S1");
+    elected().send(0, &heartbeat(0, 1)).accept(0, &for_1).violates(rule::ONE_VOTE, "but then voted for S1");
 }
 
 #[test]
