@@ -279,7 +279,8 @@ fn read_messages(
 }
 
 /// Reads cargo's standard error. Forwards progress messages to `progress` and `activity`, and returns the
-/// errors. The thread can outlive the build, so it must not keep `activity` alive.
+/// errors, or else the last other line, which is the shell's if cargo did not start in a sandbox.
+/// The thread can outlive the build, so it must not keep `activity` alive.
 fn read_own(
     errors: ChildStderr,
     what: &'static str,
@@ -288,6 +289,7 @@ fn read_own(
 ) -> JoinHandle<String> {
     thread::spawn(move || {
         let (mut crates, mut said) = (0, String::new());
+        let mut last_other = String::new();
         // Stop at the first read error.
         for line in BufReader::new(errors).split(b'\n').map_while(Result::ok) {
             let line = String::from_utf8_lossy(&line).into_owned();
@@ -308,10 +310,10 @@ fn read_own(
                     terminal::say("waiting for another cargo process, possibly your editor's");
                 }),
                 Some("Updating" | "Locking" | "Downloading" | "Downloaded") => progress.say(line.trim()),
-                _ => {}
+                _ => last_other = line,
             }
         }
-        said
+        if said.is_empty() { last_other } else { said }
     })
 }
 
