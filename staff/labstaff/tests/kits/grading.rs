@@ -52,8 +52,10 @@ fn every_submission_gets_its_own_result() {
         .flat_map(|name| [format!("{name}.json"), format!("{name}.txt"), format!("{name}/index.html")]);
     let of_all = [
         ".raftlab-files",
+        ".raftlab-kit",
         ".raftlab-lock",
         "class-1.control",
+        "class-1.files",
         "class-decisions.json",
         "class-projector.html",
         "class.html",
@@ -63,6 +65,9 @@ fn every_submission_gets_its_own_result() {
     ]
     .map(str::to_owned);
     let mut expected: Vec<String> = of_each.chain(of_all).collect();
+    let copies = listing(&out.join("class-decisions"));
+    assert_eq!(copies.len(), 1, "the decisions were written once");
+    expected.push(format!("class-decisions/{}", copies[0]));
     expected.sort();
     assert_eq!(listing(&out), expected);
     let summary: serde_json::Value =

@@ -68,7 +68,10 @@ fn a_lab_and_a_stage_are_added_by_their_files_and_their_entries() {
     assert!(said.contains("9A     a toy") && said.contains("  5/5\n"), "{said}");
     let (exit, said, _) = cargo_lab(kit, &["test", "9a"]);
     assert_eq!(exit, 1);
-    assert!(said.contains("Next: 2A "), "the lab builds on a Raft, which is not implemented yet: {said}");
+    assert!(
+        said.contains("Next: 2a::vote_table"),
+        "the lab builds on a Raft, which is not implemented yet: {said}"
+    );
     let (exit, said, _) = cargo_lab(kit, &["test", "9a", "--raft", "reference"]);
     assert_eq!(exit, 1);
     assert!(said.contains("labtoy/src/toy.rs:4:5: 9A: keep the mark on the disk"), "{said}");
