@@ -42,6 +42,11 @@ pub(crate) fn encloses(outer: Span, inner: Span) -> bool {
 }
 
 impl Syntax {
+    /// The line on which its first block of several lines opens, or else its last line.
+    pub(crate) fn last_own_line(&self) -> usize {
+        self.blocks.first().map_or(self.span[2], |block| block[0])
+    }
+
     /// True if its text includes all of another statement.
     pub(crate) fn shows(&self, other: &Syntax) -> bool {
         encloses(self.span, other.span) && !self.blocks.iter().any(|&block| encloses(block, other.span))

@@ -5,6 +5,7 @@
 //!
 //! | field | content |
 //! |---|---|
+//! | `last_lines` | for each statement, the last line of its own code, before any block; older files lack it |
 //! | `frames` | for each call: its function; whether it is a closure; its caller's frame and statement, or null; its arguments |
 //! | `activations` | what a thread ran between two waits, in order; see [`Activation`] |
 //! | `is_partial` | true if the run was too large, so that only the part before its failure or its end is complete |
@@ -25,6 +26,8 @@ use crate::trace::Trace;
 pub struct Steps {
     pub sites: Vec<Site>,
     pub texts: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub last_lines: Vec<usize>,
     pub frames: Vec<Frame>,
     pub activations: Vec<Activation>,
     pub is_partial: bool,
@@ -45,6 +48,9 @@ pub struct Activation {
     pub trigger: Option<usize>,
     /// For each step: its statement, its frame, and then its values.
     pub steps: Vec<Vec<usize>>,
+    /// The indices of the steps that only add values to a statement that began earlier. Older files lack them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resumed: Option<Vec<usize>>,
     /// The number of steps that are missing after the first 1,000.
     pub omitted: usize,
     /// Each event that it produced, after the index of the step that did.
@@ -103,6 +109,7 @@ impl Steps {
                 cause: trace.index_of(activation.cause),
                 trigger: activation.trigger.and_then(number),
                 steps: steps.list.iter().map(encode).collect(),
+                resumed: Some((0..steps.list.len()).filter(|&step| steps.list[step].is_resumed).collect()),
                 omitted: steps.omitted,
                 ..Activation::default()
             }
@@ -126,6 +133,7 @@ impl Steps {
         Some(Steps {
             sites: execution.sites.clone(),
             texts: encoder.texts.1,
+            last_lines: execution.statements.iter().map(|statement| statement.syntax.last_own_line()).collect(),
             frames: encoder.frames,
             activations,
             // IDs count from 0.

@@ -213,7 +213,7 @@ const words = {
   unknownLine: localized(
     "If this line is in a function, that function either was never called, or needs `#[labrpc::traced]` to be recorded.",
     "如果这一行在函数里，那么这个函数要么从未被调用，要么需要加上 `#[labrpc::traced]` 才能被记录。"),
-  noStatement: localized("No traced statement begins on line {line}, so this is the nearest one.", "第 {line} 行没有被跟踪的语句，这里显示的是最近的一条。"),
+  noStatement: localized("This line has no statement of its own. Click a line of code.", "这一行没有自己的语句。请点击一行代码。"),
   longRun: localized(
     "This run is long. To record more of it, rerun with the environment variable `LAB_FULL_TRACE` set to 1.",
     "这次运行太长，无法完整记录。要记录更多，请把环境变量 `LAB_FULL_TRACE` 设为 1 后重新启动。"),

@@ -26,7 +26,7 @@
  * @property {{files: {path: string, hash: number | null}[], functions: {name: string, file: string, lines: {start: number, end: number}}[],
  *   lines: string[], paths: [string, number[]][], event: number[], path: number[],
  *   waits: {from_us: number, sites: WaitSite[]} & Record<"node" | "site" | "since" | "length", number[]>}} [execution]
- * @property {{sites: Site[], texts: string[], frames: Frame[], activations: Activation[], is_partial: boolean,
+ * @property {{sites: Site[], texts: string[], last_lines?: number[], frames: Frame[], activations: Activation[], is_partial: boolean,
  *   focus: [number, number] | null}} [steps]
  * @property {{nodes: number[], is_timeout: boolean, causes: string[]}} [diagnosis]
  * @property {FailureReport} [report]
@@ -34,7 +34,7 @@
  * @typedef {{kind: "argument" | "local" | "condition" | "operand" | "arm" | "key", name?: string, span: number[]}} Site
  * @typedef {[callee: number, isClosure: boolean, caller: [frame: number, statement: number] | null, values: number[]]} Frame
  * @typedef {{node: number, thread: string, at_us: number, cause: number | null, trigger: number | null, steps: number[][],
- *   omitted: number} & Record<"events" | "writes", [step: number, index: number][]>} Activation
+ *   resumed?: number[], omitted: number} & Record<"events" | "writes", [step: number, index: number][]>} Activation
  * @typedef {{kind: string, thread: string, line: string, spawned_at: string | null}
  *   & Record<"holder" | "waker", [string, string | null] | null>} WaitSite
  * @typedef {{votes: [number, number][], pauses: [number, number, boolean][], entries: [number, number, number, string][],

@@ -15,13 +15,29 @@
 /** The kinds of event that a thread handles. It produces all others. */
 const INPUTS = [KIND.RECEIVED, KIND.UNANSWERED, KIND.APPLIED];
 
+/** The end of a line that opens a block or an arm, and a line without code. */
+const OPENS_BRANCH = /(\{|=>)\s*(\/\/.*)?$/;
+const WITHOUT_CODE = /^\s*(\/\/.*)?$/;
+
 /** @type {(one: number[], other: number[]) => number} */
 const compareOrders = (one, other) => one[0] - other[0] || one[1] - other[1] || one[2] - other[2];
+
+/**
+ * True if a site has a second value. That begins the next iteration of a `for`, whose statement is only ever resumed.
+ * @param {number[]} earlier Sites and texts, alternating.
+ * @param {number[]} values
+ */
+function repeatsSite(earlier, values) {
+  /** @param {number[]} pairs */
+  const sites = (pairs) => pairs.filter((_, place) => place % 2 === 0);
+  const known = sites(earlier);
+  return sites(values).some((site) => known.includes(site));
+}
 
 class Hits {
   /** @type {Set<string> | null} */
   recorded = null;
-  /** @type {Map<string, string>} The results of `statementAt`. */
+  /** @type {Map<string, string | null>} The results of `statementAt`. */
   statements = new Map();
   /** The last result of `of`. */
   latest = { location: "", hits: /** @type {Hit[]} */ ([]) };
@@ -38,6 +54,8 @@ class Hits {
     this.paths = execution.data?.paths ?? [];
     /** True if every step up to the failure or the end was recorded, so that a statement without a hit never ran. */
     this.isComplete = run.file.steps !== undefined && !steps.data.is_partial && steps.activations.every(({ omitted }) => omitted === 0);
+    /** False for an older trace, in which one execution of a statement may be listed as several. */
+    this.areMerged = steps.activations.every(({ resumed }) => resumed !== undefined);
   }
 
   /** @param {string} location */
@@ -51,21 +69,33 @@ class Hits {
   }
 
   /**
-   * The statement that a line stands for: the last one that begins up to it, or for a signature, the function's first.
-   * Null if the trace does not know the function.
+   * The statement that a line stands for: the one that it is part of, or the first of the function or the branch that it
+   * opens. Null if there is none, or if the trace does not know the function.
    * @param {string} location
+   * @param {() => string[] | null} text The lines of its file.
    */
-  statementAt(location) {
-    const known = this.statements.get(location);
-    if (known) return known;
+  statementAt(location, text) {
+    if (!this.statements.has(location)) this.statements.set(location, this.findStatement(location, text() ?? []));
+    return this.statements.get(location) ?? null;
+  }
+
+  /**
+   * @param {string} location
+   * @param {string[]} lines
+   */
+  findStatement(location, lines) {
     const { file, line } = splitLocation(location);
     const range = this.execution.functionAt(location)?.lines;
     if (!range) return null;
-    const own = this.steps.lines.map(splitLocation).filter((one) => one.file === file && range.start <= one.line && one.line <= range.end);
-    const numbers = own.map((one) => one.line).sort((one, other) => one - other);
-    const statement = `${file}:${numbers.findLast((number) => number <= line) ?? numbers[0]}`;
-    this.statements.set(location, statement);
-    return statement;
+    const own = this.steps.lines
+      .map((one, statement) => ({ ...splitLocation(one), last: this.steps.data.last_lines?.[statement] ?? 0 }))
+      .filter((one) => one.file === file && range.start <= one.line && one.line <= range.end)
+      .sort((one, other) => one.line - other.line);
+    const next = own.find((one) => one.line > line);
+    const opensNext = next !== undefined && !WITHOUT_CODE.test(lines[line - 1] ?? "") && OPENS_BRANCH.test(lines[line - 1]) &&
+      lines.slice(line, next.line - 1).every((between) => WITHOUT_CODE.test(between));
+    const found = own.findLast((one) => one.line <= line && line <= Math.max(one.line, one.last)) ?? (opensNext || next === own[0] ? next : undefined);
+    return found ? `${file}:${found.line}` : null;
   }
 
   /**
@@ -106,7 +136,7 @@ class Hits {
     /** @type {Map<number, {statement: number, index: number}>} The last hit in each frame. */
     const latest = new Map();
     const entered = new Set();
-    activations.forEach(({ node, thread, cause, steps }, activation) => {
+    activations.forEach(({ node, thread, cause, steps, resumed }, activation) => {
       for (let step = 0; step < steps.length; step++) {
         const [statement, frame] = steps[step];
         const isEntry = entered.size < entered.add(frame).size;
@@ -114,25 +144,12 @@ class Hits {
         const values = [...(isEntry ? frames[frame][3] : []), ...steps[step].slice(2)];
         const hit = this.ordered({ node, thread, event: cause, position: { activation, step }, write: null, values });
         const last = latest.get(frame);
-        if (last && (statement > last.statement || this.continues(hits[last.index].values, values))) {
+        if (last && (statement > last.statement || (resumed?.includes(step) && !repeatsSite(hits[last.index].values, values)))) {
           hits[last.index] = { ...hit, values: [...hits[last.index].values, ...values] };
         } else latest.set(frame, { statement, index: hits.push(hit) - 1 });
       }
     });
     return hits;
-  }
-
-  /**
-   * True if a step only adds values to a statement that began earlier, for example after a wait. Another iteration of a loop
-   * would repeat a site, or take an arm again.
-   * @param {number[]} earlier
-   * @param {number[]} values
-   */
-  continues(earlier, values) {
-    /** @param {number[]} pairs */
-    const sites = (pairs) => this.steps.decode(pairs).map(({ kind, site }) => (kind === "arm" ? -1 : site));
-    const known = sites(earlier);
-    return values.length > 0 && sites(values).every((site) => !known.includes(site));
   }
 
   /**

@@ -16,9 +16,15 @@ class HitList {
     this.page = page;
   }
 
+  /** The first line of the statement that the chosen line stands for, if any. */
+  get statement() {
+    const { hits, source } = this.page;
+    return hits.statementAt(this.chosen, () => source.textOf(this.chosen).lines);
+  }
+
   /** The line whose hits are listed. */
   get location() {
-    return this.chosen && (this.page.hits.statementAt(this.chosen) ?? this.chosen);
+    return this.chosen && (this.statement ?? this.chosen);
   }
 
   /** @param {string} location Empty to close the list. */
@@ -88,10 +94,10 @@ class HitList {
   header(count) {
     const { hits, run, node } = this.page;
     const line = baseName(this.location);
-    const isCertain = hits.isComplete && hits.statementAt(this.chosen) !== null;
+    const isCertain = hits.isComplete && this.statement !== null;
     const never = run.verdict ? words.neverRanBefore : words.neverRan;
     const times = say(count === 1 ? words.once : words.times, { count });
-    const title = count === 0 ? (isCertain ? never : words.notRecorded) : isCertain ? words.ran : words.ranAtLeast;
+    const title = count === 0 ? (isCertain ? never : words.notRecorded) : isCertain && hits.areMerged ? words.ran : words.ranAtLeast;
     const steppers = count === 0 ? [] : [this.stepper(words.anyServer, false), this.stepper(run.names[node], true)];
     return html("div", { class: "row" }, html("h2", { "aria-live": "polite" }, say(title, { line, times })), ...steppers,
       iconButton("remove", words.closeHits, () => this.show("")));
@@ -113,10 +119,8 @@ class HitList {
   /** @param {number} count */
   hints(count) {
     const { hits, run, execution } = this.page;
-    if (hits.statementAt(this.chosen) === null) return [words.unknownLine];
-    const { line } = splitLocation(this.chosen);
-    const isSignature = line === execution.functionAt(this.chosen)?.lines.start;
-    const hints = this.location === this.chosen || isSignature ? [] : [say(words.noStatement, { line })];
+    if (this.statement === null) return [execution.functionAt(this.chosen) ? words.noStatement : words.unknownLine];
+    const hints = [];
     if (!hits.isComplete && run.file.steps) hints.push(count === 0 ? `${words.longRun} ${words.logToRecord}` : words.longRun);
     else if (!hits.isComplete) hints.push(`${words.onlyEvents} ${words.logToRecord}`);
     return hints;
