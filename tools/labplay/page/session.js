@@ -99,7 +99,7 @@ class Session {
   async refresh() {
     const run = new Run(await unpack(await request("trace")));
     this.page?.load(run);
-    this.page?.goToFailure();
+    this.page?.goToReportedCode();
     this.page ??= new Page(run, this);
   }
 

@@ -22,11 +22,9 @@ function readAddress(page) {
   if (time >= 0 && event === null) page.seek(time);
   else if (time >= 0) page.player.pause(time);
   const [activation, step] = code?.split(".").map(Number) ?? [];
-  if (code === "failure") page.source.openFailure();
-  else if (page.steps.has({ activation, step })) {
-    page.goToStep({ activation, step });
-    view.event = event;
-  }
+  if (code === "failure") page.goToReportedCode();
+  else if (page.steps.has({ activation, step })) page.goToStep({ activation, step });
+  if (code) view.event = event;
   view.second = number("second", run.length);
   view.index = number("index");
   view.shard = number("shard") ?? view.shard;

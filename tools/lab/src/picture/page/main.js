@@ -11,6 +11,9 @@
  * @property {() => boolean} [extend] Lengthens the run and plays on; false if it cannot.
  */
 
+/** The clock shows milliseconds, so it cannot tell apart times that are fewer microseconds apart than this. */
+const SAME_MOMENT = 1000;
+
 class Page {
   /** @type {"cluster" | "diagram"} */
   mode = "cluster";
@@ -162,26 +165,42 @@ class Page {
     this.update();
   }
 
-  selectFailure() {
-    const { run, view } = this;
+  /** True if the report shows code that ran before the failure. */
+  get hasEarlierCode() {
+    const { steps, run } = this;
+    return steps.focus !== null && run.stop - steps.momentOf(steps.focus).time >= SAME_MOMENT;
+  }
+
+  /** Selects the code that the report shows, and its moment. If `isAtItsTime`, earlier code is left out. */
+  selectFailure(isAtItsTime = false) {
+    const { run, view, steps, source } = this;
     view.showFailure();
     // If the violation is the arrival of a message, its sender is the suspect.
     const suspects = causesOf(run, this.sent ?? -1).map((event) => run.node[event]);
-    const { nodes = [], is_timeout = false } = run.file.diagnosis ?? {};
-    if (is_timeout) set(byId("threads"), { open: true, "data-first": true });
+    const { nodes = [] } = run.file.diagnosis ?? {};
     view.node = nodes.find((node) => run.isServer(node) || run.clients.nodes.includes(node)) ?? suspects.findLast((node) => run.isServer(node)) ?? view.node;
-    view.relate();
+    set(byId("threads"), { open: isAboutWaiting(run.file) });
     this.hitList.chosen = "";
-    this.source.openFailure();
-    if (this.source.position) this.selectNodeOf(this.source.position);
     this.sidebar.tab = "story";
-    this.player.moment = run.momentAt(run.stop);
+    if (isAtItsTime && this.hasEarlierCode) source.close();
+    else source.openFailure();
+    this.player.moment = source.position ? steps.momentOf(source.position) : run.momentAt(run.stop);
+    if (source.position) this.selectNodeOf(source.position);
+    if (source.position && this.hasEarlierCode) {
+      view.event = steps.activations[source.position.activation].cause;
+      if (!view.story) view.reveal(this.player.time);
+    }
+    view.relate();
   }
 
-  goToFailure() {
+  goToFailure(isAtItsTime = true) {
     if (!this.run.verdict) return;
-    this.selectFailure();
-    this.player.pause();
+    this.selectFailure(isAtItsTime);
+    this.player.pauseAt(this.player.moment);
+  }
+
+  goToReportedCode() {
+    this.goToFailure(false);
   }
 
   /** @param {number} write */
@@ -241,8 +260,10 @@ class Page {
 
   /** @param {{event: number} | {location: string}} subject */
   showSource(subject) {
-    this.source.open(subject);
-    this.draw();
+    const { source, steps, player } = this;
+    source.open(subject);
+    if (source.position) player.pauseAt(steps.momentOf(source.position));
+    else this.draw();
     byId("source").scrollIntoView({ block: "nearest" });
   }
 

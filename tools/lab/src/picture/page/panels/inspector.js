@@ -57,11 +57,14 @@ class Inspector {
   /** @param {number} node */
   drawThreads(node) {
     const { page } = this;
-    const waits = page.execution.waitsAt(node, page.player.time);
+    const activation = page.steps.activations[page.source.position?.activation ?? -1];
+    const running = activation?.node === node ? activation.thread : undefined;
+    const waits = page.execution.waitsAt(node, page.player.time, running);
     const isPartial = page.player.time < (page.execution.data?.waits.from_us ?? 0);
     /** @type {(label: string, location: string | null) => HTMLElement} */
     const link = (label, location) => (location ? button(label, () => page.showSource({ location }), { class: "link", title: location }) : html("span", {}, label));
-    render(byId("waits"), [page.revision, waits, isPartial], () => [
+    render(byId("waits"), [page.revision, waits, running, isPartial], () => [
+      running ? html("li", { class: "origin" }, html("b", {}, running), html("span", {}, words.running)) : "",
       ...waits.map(({ thread, kind, line, since, count, holder, waker, spawned_at }) => html("li", { class: "origin" },
         html("b", {}, count > 1 ? `${thread} × ${count}` : thread),
         link(say(words.since, { wait: Reflect.get(words.waits, kind), time: seconds(since) }), line),

@@ -51,6 +51,15 @@ const reportSources = ({ report }, kind) => (report?.sections ?? [])
  */
 const failureSource = (file) => reportSources(file, "stack").at(0) ?? reportSources(file).at(0);
 
+/**
+ * True if the report's first evidence is what threads wait for.
+ * @param {TraceFile} file
+ */
+function isAboutWaiting({ report }) {
+  const first = report?.sections.find(({ kind }) => !["observed", "checked", "expected", "steps"].includes(kind));
+  return first?.kind === "threads" || first?.kind === "wake_up";
+}
+
 /** @type {(level: string, cells: string[], text: string, source?: ReportSource | null) => HTMLElement} */
 const reportLine = (level, cells, text, source) =>
   html("div", { class: `line ${level}` }, ...cells.map((cell) => html("span", {}, cell)), html("p", {}, text), source ? html("small", {}, sourceLabel(source)) : "");

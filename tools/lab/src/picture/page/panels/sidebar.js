@@ -13,6 +13,7 @@ class Sidebar {
     this.page = page;
     this.list = new EventList(page);
     set(byId("failure"), { click: () => page.goToFailure() });
+    set(byId("reportedCode"), { click: () => page.goToReportedCode() });
     set(byId("copy"), { click: async () => {
       await navigator.clipboard.writeText(byId("command").innerText);
       byId("copy").textContent = words.copied;
@@ -33,6 +34,7 @@ class Sidebar {
       document.title = `${byId("title").textContent} – raftlab`;
     }
     byId("banner").hidden = !verdict;
+    byId("reportedCode").hidden = !this.page.hasEarlierCode;
     byId("passed").hidden = Boolean(verdict ?? scenario);
     byId("verdict").replaceChildren(...(verdict ? [html("b", {}, say(words.failed, { ...verdict, time: view.timeInWords(verdict.at_us) })), verdict.summary] : []));
     this.describeExpectation();
