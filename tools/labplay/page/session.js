@@ -3,7 +3,7 @@
 
 /**
  * @typedef {{kind: "scenario" | "test" | "trace", name: string | null, options: string}} About
- * @typedef {{tone: string, title: string, text?: string, output?: string, time?: number}} Notice
+ * @typedef {{tone: string, title: string, text?: string, output?: string, time?: number, isFolded?: boolean}} Notice
  */
 
 /** Milliseconds between checks for a new build. */
@@ -109,7 +109,7 @@ class Session {
     const notices = [];
     if (connectionError) notices.push({ tone: "warning", title: playWords.unreachable, text: connectionError });
     if (runError) notices.push({ tone: "error", title: playWords.didNotRun, output: runError });
-    if (errors) notices.push({ tone: "error", title: playWords.notBuilt, text: this.page && playWords.previousBuild, output: errors });
+    if (errors) notices.push({ tone: "error", title: playWords.notBuilt, text: this.page && playWords.previousBuild, output: errors, isFolded: Boolean(this.page) });
     return notices;
   }
 
@@ -118,9 +118,14 @@ class Session {
     const state = connectionError ? "disconnected" : building ? "building" : errors ? "broken" : this.isRecording ? "recorded" : "running";
     render(set(this.status, { "data-state": state }), state, () => [say(playWords[state], { code: options.trim() || playWords.yourCode })]);
     const notices = this.notices();
-    render(this.problems, notices, () => notices.map(({ tone, title, text, output, time }) => html("div", { class: `notice ${tone}` },
-      html("p", {}, html("b", {}, `${title} `), text ?? ""),
-      time === undefined ? "" : button(playWords.show, () => this.page?.seek(time)),
-      output ? html("pre", { tabindex: 0 }, output) : "")));
+    // A reader who has opened the errors wants the next build's too.
+    const open = this.problems.querySelector("details[open]") !== null;
+    render(this.problems, notices, () => notices.map(({ tone, title, text, output, time, isFolded }) => {
+      const heading = [html("b", {}, `${title} `), text ?? ""];
+      const details = output ? html("pre", { tabindex: 0 }, output) : "";
+      if (isFolded) return html("details", { class: `notice ${tone}`, open }, html("summary", {}, ...heading), details);
+      const show = time === undefined ? "" : button(playWords.show, () => this.page?.seek(time));
+      return html("div", { class: `notice ${tone}` }, html("p", {}, ...heading), show, details);
+    }));
   }
 }

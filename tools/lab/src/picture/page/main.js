@@ -315,7 +315,7 @@ class Page {
       button(words[one], () => this.switchTo(one), { "aria-pressed": String(one === mode) })));
     this.host.draw?.(this, servers);
     this.timeline.draw();
-    if (mode === "cluster") this.ring.draw(player, servers, { node, sent });
+    if (mode === "cluster") this.ring.draw(player, servers, { node, sent }, this.source.isOpen);
     byId("finder").hidden = !this.host.sources;
     this.source.draw();
     byId("logs").hidden = !run.hasLogs;

@@ -33,21 +33,25 @@ class Logs {
   /**
    * @param {Player} player
    * @param {Server[]} servers
-   * @param {{node: number, index: number}} [selected] An index of 0 shows the newest entries.
+   * @param {{node: number, index: number}} [selected] An index of 0 shows the node's newest entries.
    */
   draw(player, servers, selected) {
     const { run, moment } = player;
-    if (selected?.index !== this.drawn?.[2]?.index) this.end = null;
+    if (selected?.index !== this.drawn?.[2]?.index || selected?.node !== this.drawn?.[2]?.node) this.end = null;
     this.drawn = [player, servers, selected];
     const leader = servers.find(({ node, status }) => node === selected?.node && status === "leader") ?? leaderOf(servers);
     // One more column has room for the next index.
     const length = Math.max(...servers.map(({ last, applied }) => Math.max(last, applied))) + 1;
-    const wanted = this.end ?? (selected?.index ? selected.index + (this.columns >> 1) : length);
+    const own = servers.find(({ node, isScripted }) => node === selected?.node && !isScripted);
+    const middle = selected?.index || (own?.last ?? length);
+    const wanted = this.end ?? middle + (this.columns >> 1);
     const end = Math.max(Math.min(wanted, length), this.columns);
     const indexes = Array.from({ length: this.columns }, (_, place) => end - this.columns + 1 + place);
     const rows = servers.map((server) => ({
       name: server.name,
       status: server.status,
+      // A test's server has no log, so only the entries that it has sent are known.
+      isKnown: !server.isScripted,
       vote: server.vote < 0 ? words.noVote : `${words.votedFor} ${run.peerName(server.node, server.vote)}`,
       cells: indexes.map((index) => ({
         entry: entryAt(server, index, run.cluster.commandAt(server, index, moment)),
@@ -62,9 +66,9 @@ class Logs {
       html("tr", {},
         html("th", { scope: "col" }, words.index, ...(length > this.columns ? this.pager(end, length) : [])),
         ...indexes.map((index) => html("th", { scope: "col", "data-selected": index === selected?.index }, String(index)))),
-      ...rows.map(({ name, status, vote, cells }) => html("tr", { class: status },
+      ...rows.map(({ name, status, isKnown, vote, cells }) => html("tr", { class: status },
         html("th", { scope: "row" }, html("b", {}, name), ` ${words[status]} `, html("small", {}, vote)),
-        ...cells.map(({ entry, marks }) => html("td", {}, this.entry(entry),
+        ...cells.map(({ entry, marks }) => html("td", {}, entry || isKnown ? this.entry(entry) : html("div", { class: "entry unknown" }, words.unknown),
           ...Object.entries(marks).map(([mark, isHere]) => (isHere ? html("i", { class: `mark ${mark}` }) : "")))))),
     ]);
     const hasIndexes = run.variables.has("Next");

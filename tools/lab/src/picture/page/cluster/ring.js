@@ -56,9 +56,10 @@ class Ring {
    * @param {Player} player
    * @param {Server[]} servers
    * @param {{node: number, sent: number}} [selected]
+   * @param {boolean} [isSmall] If the picture has little room, shorter links keep its labels legible.
    */
-  draw({ run, moment }, servers, selected) {
-    const radius = servers.length > 3 ? 160 : 140;
+  draw({ run, moment }, servers, selected, isSmall = false) {
+    const radius = (servers.length > 3 ? 160 : 140) - (isSmall && servers.length <= 5 ? 40 : 0);
     this.centres = [];
     for (const { id, node } of servers) {
       const angle = (2 * Math.PI * id) / servers.length;
@@ -69,19 +70,19 @@ class Ring {
     const width = Math.min((2 * radius + 108) / clients.length, CLIENT.width);
     clients.forEach(({ node }, place) => (this.centres[node] = { x: (place - (clients.length - 1) / 2) * width, y: lowest + CLIENT.distance }));
     const bottom = lowest + (clients.length > 0 ? CLIENT.distance + CLIENT.height / 2 : 64);
-    render(this.clients, [clients, selected?.node], () => clients.map((one) => this.client(one, width - 8, one.node === selected?.node)));
+    render(this.clients, [clients, radius, selected?.node], () => clients.map((one) => this.client(one, width - 8, one.node === selected?.node)));
     set(this.picture, {
       viewBox: `${-radius - 54} ${-radius - 58} ${2 * radius + 108} ${radius + bottom + 58}`,
       "aria-label": `${words.cluster}: ${servers.map(({ name, status }) => `${name} ${words[status]}`).join(", ")}`,
     });
-    render(this.links, [...servers, ...clients].map(({ node, isCutFrom }) => [node, isCutFrom]), () => [
+    render(this.links, [...servers, ...clients].map(({ node, isCutFrom }) => [node, isCutFrom, radius]), () => [
       ...servers.flatMap((one) => servers.slice(one.id + 1).map((other) => this.link(one, other))),
       // Drawing the clients' intact links too would clutter the ring.
       ...clients.flatMap((one) => servers.filter(({ id }) => one.isCutFrom[id]).map((other) => this.link(one, other))),
     ]);
-    render(this.servers, [servers.map(({ node, status, term, votes }) => [node, status, term, votes]), selected?.node], () =>
+    render(this.servers, [servers.map(({ node, status, term, votes }) => [node, status, term, votes]), radius, selected?.node], () =>
       servers.map((one) => this.server(one, one.node === selected?.node)));
-    render(this.timers, servers.map(({ timer, areTimersHeld }) => [timer, areTimersHeld]), () => servers.map((one) => this.timer(one)));
+    render(this.timers, servers.map(({ timer, areTimersHeld }) => [timer, areTimersHeld, radius]), () => servers.map((one) => this.timer(one)));
     this.drawMessages(run, moment, selected?.sent);
     const hasTimers = run.variables.has("Timer");
     const holdsTimers = run.scenario?.clocks.some(({ held }) => held);

@@ -1,5 +1,5 @@
 // The selected node: a server's watched variables or inferred state, or a client's operations. In a sharded run, the
-// groups come first.
+// groups follow.
 "use strict";
 
 /** A collection shows this many elements until it is expanded, and this many more with each click. */

@@ -124,7 +124,7 @@ class Listing {
     const scrolled = file === this.file ? this.element.scrollTop : null;
     this.element.replaceChildren(...numbers.map((number) => {
       const text = lines?.[number - 1] ?? `${baseName(file)}:${number}`;
-      const code = html("code", {}, ...(lines ? this.underlined(text, number, conditions) : [text]));
+      const code = html("code", {}, ...(lines ? this.outlined(text, number, conditions) : [text]));
       const hang = Math.min(text.search(/\S|$/) + 2, HANGING_INDENT_MAX);
       const attributes = {
         "data-number": number, "data-line": lines ? number : "", "data-ran": ran.get(number) ?? false, "--hang": `${hang}ch`,
@@ -139,7 +139,18 @@ class Listing {
     this.drawn = { location, listed };
     if (!isClick) return this.reveal(scrolled, lines && this.page.execution.functionAt(location)?.lines.start);
     this.element.scrollTop = scrolled;
-    scrollToItem(this.element, this.element.querySelector("[data-listed]"));
+    this.centre(this.element.querySelector("[data-listed]"));
+  }
+
+  /**
+   * Scrolls a line to the middle, unless the lines around it are in view.
+   * @param {HTMLElement | null} line
+   */
+  centre(line) {
+    const { element } = this;
+    if (!line) return;
+    const middle = line.offsetTop + line.offsetHeight / 2 - element.clientHeight / 2;
+    if (Math.abs(middle - element.scrollTop) > element.clientHeight / 4) element.scrollTop = middle;
   }
 
   /**
@@ -160,12 +171,12 @@ class Listing {
   }
 
   /**
-   * A line of code, in which the evaluated parts of conditions are underlined.
+   * A line of code, in which the evaluated parts of conditions are outlined.
    * @param {string} text
    * @param {number} number
    * @param {SiteValue[]} conditions
    */
-  underlined(text, number, conditions) {
+  outlined(text, number, conditions) {
     const characters = [...text];
     const parts = [];
     let done = 0;
@@ -173,7 +184,7 @@ class Listing {
     for (const { span, text: outcome } of here) {
       const [from, to] = [span[0] < number ? text.search(/\S|$/) : span[1] - 1, span[2] > number ? characters.length : span[3] - 1];
       if (from < done) continue;
-      parts.push(...highlighted(characters.slice(done, from).join("")), html("u", { "data-outcome": outcome }, ...highlighted(characters.slice(from, to).join(""))));
+      parts.push(...highlighted(characters.slice(done, from).join("")), html("span", { class: "condition", "data-outcome": outcome }, ...highlighted(characters.slice(from, to).join(""))));
       done = to;
     }
     return [...parts, ...highlighted(characters.slice(done).join(""))];
