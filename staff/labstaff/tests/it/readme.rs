@@ -45,11 +45,19 @@ fn it_names_the_oldest_rust_like_the_other_pages() {
 }
 
 #[test]
-fn it_gives_a_number_of_clients_that_was_measured() {
+fn it_is_above_etcd_with_that_many_clients() {
     let readme = words_of("README.md");
     let (before, _) = readme.split_once(" clients and a release build").expect("it compares with etcd");
     let clients = before.rsplit(' ').next().unwrap_or_default();
-    assert_says("docs/benchmarks.md", &format!("| {clients} | writes |"));
+    let benchmarks = words_of("docs/benchmarks.md");
+    for operation in ["writes", "reads"] {
+        let (_, row) =
+            benchmarks.split_once(&format!("| {clients} | {operation} |")).expect("it was measured");
+        // The ratio follows the two throughputs.
+        let ratio = row.split('|').nth(2).expect("the row has a ratio");
+        let ratio: f64 = ratio.trim().parse().expect("the ratio is a number");
+        assert!(ratio > 1.0, "with {clients} clients, the ratio for {operation} is {ratio}");
+    }
 }
 
 #[test]
