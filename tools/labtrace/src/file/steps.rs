@@ -133,7 +133,11 @@ impl Steps {
         Some(Steps {
             sites: execution.sites.clone(),
             texts: encoder.texts.1,
-            last_lines: execution.statements.iter().map(|statement| statement.syntax.last_own_line()).collect(),
+            last_lines: execution
+                .statements
+                .iter()
+                .map(|statement| statement.syntax.last_own_line())
+                .collect(),
             frames: encoder.frames,
             activations,
             // IDs count from 0.
