@@ -50,14 +50,17 @@ test("every page opens without network requests, console output, or too many sha
   }
 });
 
-test("a page opens on the failure and the events that led to it", async () => {
+test("a page opens on the report's code, and one click shows the failure and the events that led to it", async () => {
   for (const file of files) {
     const { tab } = await open(browser, file);
+    const code = await tab.evaluate(() => ({ position: page.source.position, focus: page.steps.focus }));
+    assert.deepEqual(code.position, code.focus, file);
+    await tab.click("#failure");
     const seen = await tab.evaluate(() => {
       const { run, view } = page;
       const place = view.scale.places[view.event];
       const proof = run.file.operations.filter((one) => one.is_proof);
-      return { verdict: run.verdict.at_us === page.player.time, isShown: place >= view.from && place <= view.to, steps: document.querySelectorAll("#story li").length, proof: proof.length, listed: document.querySelectorAll("#story [data-proof]").length };
+      return { verdict: Math.abs(run.verdict.at_us - page.player.time) < (page.source.position ? 1000 : 1), isShown: place >= view.from && place <= view.to, steps: document.querySelectorAll("#story li").length, proof: proof.length, listed: document.querySelectorAll("#story [data-proof]").length };
     });
     assert.ok(seen.verdict && seen.isShown && seen.steps > 0, `${file}: ${JSON.stringify(seen)}`);
     assert.equal(seen.listed, seen.proof, "an illegal history lists its proof");

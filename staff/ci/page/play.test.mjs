@@ -176,6 +176,10 @@ test("the scenario survives compiler errors, and a new build runs it with the ac
   await open();
   await click("Crash S0");
   await tab.route("**/build", (route) => route.fulfill({ json: { version: 1, errors: "expected Vec<u8>" } }));
+  const notice = tab.locator("#problems summary", { hasText: "could not be built" });
+  await notice.waitFor();
+  assert.ok(((await tab.locator("#problems").boundingBox())?.height ?? Infinity) < 40, "it takes one line");
+  await notice.click();
   await tab.getByText("expected Vec<u8>").waitFor();
   const supports = { submit: false, restart: false, standard_messages: true };
   await tab.route("**/run", async (route) => route.fulfill({ json: { ...(await (await route.fetch()).json()), supports } }));

@@ -71,6 +71,30 @@ test("a click lists a line's hits with their requests and values, and choosing o
   assert.ok((await tab.isHidden("#hits")) && (await tab.isVisible("#source")));
 });
 
+test("a line that opens a branch lists that branch, and a closing brace lists nothing", async () => {
+  await play(STORM);
+  await find("send_entries");
+  const backUp = Number(await lineWith("state.back_up(").getAttribute("data-number"));
+  /** @param {number} number */
+  const clickLine = (number) => tab.locator(`.listing [data-number="${number}"] code`).click();
+  await clickLine(backUp - 1);
+  assert.match(await title(), new RegExp(`^replication\\.rs:${backUp} was recorded`));
+  await clickLine(backUp + 1);
+  assert.match(await tab.innerText("#hits"), /no statement of its own/);
+  assert.equal(await rows().count(), 0);
+});
+
+test("an inner loop that is empty on one pass and not on the next has two hits", async () => {
+  await play(TWO_VOTES);
+  // Statement 0 runs twice in frame 0. Then the second pass resumes, and adds a value at another site.
+  const counts = await tab.evaluate(`[[2], undefined].map((resumed) => {
+    const activation = { node: 1, thread: "", cause: null, at_us: 0, omitted: 0, steps: [[0, 0], [0, 0, 0, 0], [0, 0, 1, 0]], resumed };
+    const steps = { activations: [activation], data: { frames: [[0, false, null, []]] } };
+    return new Hits(page.run, page.execution, steps).inSteps(new Set([0])).length;
+  })`);
+  assert.deepEqual(counts, [2, 3], "an older trace's steps are not merged");
+});
+
 test("only a complete trace says that a line never ran", async () => {
   await play(TWO_VOTES);
   const clearing = lineWith("state.persistent.voted_for = None");

@@ -43,7 +43,7 @@ test("a panic in a helper shows its argument, and the caller that passed it", as
 test("a laptop's window shows at least 20 whole lines beside the cluster", async () => {
   await play(UNANIMITY);
   await tab.setViewportSize({ width: 1366, height: 768 });
-  await press("Escape", "x");
+  await press("Escape", "Shift+X");
   const { whole, overflow } = await tab.locator(".listing").evaluate((listing) => {
     const pane = listing.getBoundingClientRect();
     const boxes = [...listing.children].map((row) => row.getBoundingClientRect());

@@ -78,7 +78,7 @@ function shortcutFor(page, key, hasShift) {
   const navigate = {
     k: () => page.togglePlayback(),
     v: () => page.switchTo(page.mode === "cluster" ? "diagram" : "cluster"),
-    x: () => page.goToFailure(),
+    x: () => (hasShift ? page.goToReportedCode() : page.goToFailure()),
     g: () => byId("find").focus(),
     a: () => page.hitList.step(-1, hasShift),
     d: () => page.hitList.step(1, hasShift),

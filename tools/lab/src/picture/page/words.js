@@ -334,6 +334,7 @@ const words = {
     ["Ctrl ← →", localized("step by state change (Option on a Mac)", "按状态变化步进（Mac 上用 Option）")],
     ["n p", localized("next or previous fault or check", "下一个和上一个故障或检查")],
     ["x", localized("go to the failure", "转到失败处")],
+    ["Shift x", localized("go to the code that the report shows", "转到报告显示的代码")],
     ["c e", localized("go to this event's cause, or its next effect", "该事件的起因，它的下一个后果")],
     ["+ − 0", localized("zoom in, zoom out, show the whole run", "放大，缩小，整个运行")],
     ["[ ]", localized("pan", "移动显示的部分")],
