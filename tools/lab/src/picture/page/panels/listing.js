@@ -124,7 +124,7 @@ class Listing {
     const scrolled = file === this.file ? this.element.scrollTop : null;
     this.element.replaceChildren(...numbers.map((number) => {
       const text = lines?.[number - 1] ?? `${baseName(file)}:${number}`;
-      const code = html("code", {}, ...(lines ? this.outlined(text, number, conditions) : [text]));
+      const code = html("code", {}, ...(lines ? this.shaded(text, number, conditions) : [text]));
       const hang = Math.min(text.search(/\S|$/) + 2, HANGING_INDENT_MAX);
       const attributes = {
         "data-number": number, "data-line": lines ? number : "", "data-ran": ran.get(number) ?? false, "--hang": `${hang}ch`,
@@ -171,12 +171,12 @@ class Listing {
   }
 
   /**
-   * A line of code, in which the evaluated parts of conditions are outlined.
+   * A line of code, in which the evaluated parts of conditions are shaded.
    * @param {string} text
    * @param {number} number
    * @param {SiteValue[]} conditions
    */
-  outlined(text, number, conditions) {
+  shaded(text, number, conditions) {
     const characters = [...text];
     const parts = [];
     let done = 0;
