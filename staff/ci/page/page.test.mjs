@@ -60,7 +60,7 @@ test("a page opens on the report's code, and one click shows the failure and the
       const { run, view } = page;
       const place = view.scale.places[view.event];
       const proof = run.file.operations.filter((one) => one.is_proof);
-      return { verdict: Math.abs(run.verdict.at_us - page.player.time) < (page.source.position ? 1000 : 1), isShown: place >= view.from && place <= view.to, steps: document.querySelectorAll("#story li").length, proof: proof.length, listed: document.querySelectorAll("#story [data-proof]").length };
+      return { verdict: run.verdict.at_us === page.player.time, isShown: place >= view.from && place <= view.to, steps: document.querySelectorAll("#story li").length, proof: proof.length, listed: document.querySelectorAll("#story [data-proof]").length };
     });
     assert.ok(seen.verdict && seen.isShown && seen.steps > 0, `${file}: ${JSON.stringify(seen)}`);
     assert.equal(seen.listed, seen.proof, "an illegal history lists its proof");

@@ -11,9 +11,6 @@
  * @property {() => boolean} [extend] Lengthens the run and plays on; false if it cannot.
  */
 
-/** The clock shows milliseconds, so it cannot tell apart times that are fewer microseconds apart than this. */
-const SAME_MOMENT = 1000;
-
 class Page {
   /** @type {"cluster" | "diagram"} */
   mode = "cluster";
@@ -168,7 +165,7 @@ class Page {
   /** True if the report shows code that ran before the failure. */
   get hasEarlierCode() {
     const { steps, run } = this;
-    return steps.focus !== null && run.stop - steps.momentOf(steps.focus).time >= SAME_MOMENT;
+    return steps.focus !== null && steps.momentOf(steps.focus).time < run.stop;
   }
 
   /** Selects the code that the report shows, and its moment. If `isAtItsTime`, earlier code is left out. */
