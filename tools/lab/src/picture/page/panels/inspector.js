@@ -57,8 +57,10 @@ class Inspector {
   /** @param {number} node */
   drawThreads(node) {
     const { page } = this;
-    const activation = page.steps.activations[page.source.position?.activation ?? -1];
-    const running = activation?.node === node ? activation.thread : undefined;
+    const { activation: index = -1, step = 0 } = page.source.position ?? {};
+    const activation = page.steps.activations[index];
+    // A thread's last step is the one in which it waits or ends.
+    const running = activation?.node === node && step < activation.steps.length - 1 ? activation.thread : undefined;
     const waits = page.execution.waitsAt(node, page.player.time, running);
     const isPartial = page.player.time < (page.execution.data?.waits.from_us ?? 0);
     /** @type {(label: string, location: string | null) => HTMLElement} */
