@@ -27,6 +27,8 @@ class Source {
   path = { thread: "", lines: [] };
   /** The index of `location` in the path, or -1. */
   step = -1;
+  /** Counts how often the pane was closed, so that it is drawn again even if it reopens at the same step. */
+  closings = 0;
   header = html("div");
 
   /** @param {Page} page */
@@ -37,6 +39,7 @@ class Source {
   }
 
   close() {
+    this.closings++;
     Object.assign(this, { isOpen: false, write: null, event: null, isAtFailure: false, location: "", position: null, stack: [], depth: 0, hasSkipped: false });
     Object.assign(this, { path: { thread: "", lines: [] }, step: -1 });
     Object.assign(this.listing, { file: "", isExpanded: false });
@@ -150,7 +153,7 @@ class Source {
     set(byId("main"), { "data-code": isOpen && (page.host.sources ? "text" : "locations") });
     drawStack(page);
     page.hitList.draw();
-    const inputs = [page.revision, isOpen, this.write, this.event, this.isAtFailure, location, this.step, this.position, this.depth, listing.isExpanded, page.hitList.chosen];
+    const inputs = [page.revision, this.closings, isOpen, this.write, this.event, this.isAtFailure, location, this.step, this.position, this.depth, listing.isExpanded, page.hitList.chosen];
     const isNew = render(this.header, inputs, () => (isOpen ? this.headerRows() : []));
     if (!isNew || !isOpen) return;
     const { lines } = this.textOf(location);
