@@ -255,8 +255,9 @@ test("following an index shows only the events of that entry", async () => {
   }
 });
 
-test("an illegal history opens on its witness, with the servers beneath", async () => {
+test("the failure of an illegal history shows its witness, with the servers beneath", async () => {
   const { tab } = await open(browser, named("K01-3a-same_request_twice"));
+  await tab.click("#failure");
   const seen = await tab.evaluate(() => {
     const { run, view, diagram: { lanes } } = page;
     const proof = run.file.operations.filter((one) => one.is_proof);
@@ -271,6 +272,7 @@ test("an illegal history opens on its witness, with the servers beneath", async 
 test("the cluster view shows the clients, the store, and the operations that cannot be ordered", async () => {
   const { tab } = await openPage(browser, named("K01-3a-same_request_twice"));
   assert.match(await tab.innerText("#variables"), /sessions/);
+  await tab.click("#failure");
   const bars = (await tab.getAttribute(".timeline .proof", "d")).match(/M/g).length;
   assert.equal(bars, await tab.evaluate(() => page.run.proof.length));
   await tab.locator(".client[data-proof]").last().click();
