@@ -178,7 +178,7 @@ const words = {
   since: localized("{wait} since {time}", "自 {time} 起{wait}"),
   heldBy: localized("held by {thread}", "由 {thread} 持有"),
   wokenBy: localized("later woken by {thread}", "之后由 {thread} 唤醒"),
-  running: localized("running", "正在运行"),
+  runningThen: localized("running, and then {wait}", "正在运行，随后{wait}"),
   spawned: localized("spawn site", "创建位置"),
   noWaits: localized("No thread is waiting in your code.", "没有线程在你的代码里等待。"),
   earlyWaits: localized("This run is long, so some early waits are missing.", "这次运行很长，缺少一部分早期的等待记录。"),

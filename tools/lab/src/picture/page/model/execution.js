@@ -80,17 +80,19 @@ class Execution {
    * The waits on a node that are in progress, oldest first. Those at one site are counted.
    * @param {number} node
    * @param {number} time
-   * @param {string} [running] A thread whose wait, if it begins in this microsecond, is still to come.
+   * @param {string} [running] A thread that is running. Its wait, if one begins in this microsecond, is its next.
    */
   waitsAt(node, time, running) {
-    /** @type {Map<number, WaitSite & {since: number, count: number}>} */
+    /** @type {Map<number, WaitSite & {since: number, count: number, isNext: boolean}>} */
     const found = new Map();
     const waits = this.data?.waits;
     for (let row = 0; waits && this.since[row] <= time; row++) {
       if (waits.node[row] !== node || (waits.length[row] > 0 && this.since[row] + waits.length[row] <= time)) continue;
-      if (this.since[row] === time && waits.sites[waits.site[row]].thread === running) continue;
-      const wait = found.get(waits.site[row]) ?? { ...waits.sites[waits.site[row]], since: this.since[row], count: 0 };
-      found.set(waits.site[row], { ...wait, count: wait.count + 1 });
+      const site = waits.sites[waits.site[row]];
+      const isNext = this.since[row] === time && site.thread === running;
+      const key = isNext ? -1 : waits.site[row];
+      const wait = found.get(key) ?? { ...site, since: this.since[row], count: 0, isNext };
+      found.set(key, { ...wait, count: wait.count + 1 });
     }
     return [...found.values()];
   }

@@ -57,19 +57,15 @@ class Inspector {
   /** @param {number} node */
   drawThreads(node) {
     const { page } = this;
-    const { activation: index = -1, step = 0 } = page.source.position ?? {};
-    const activation = page.steps.activations[index];
-    // A thread's last step is the one in which it waits or ends.
-    const running = activation?.node === node && step < activation.steps.length - 1 ? activation.thread : undefined;
-    const waits = page.execution.waitsAt(node, page.player.time, running);
+    const activation = page.steps.activations[page.source.position?.activation ?? -1];
+    const waits = page.execution.waitsAt(node, page.player.time, activation?.node === node ? activation.thread : undefined);
     const isPartial = page.player.time < (page.execution.data?.waits.from_us ?? 0);
     /** @type {(label: string, location: string | null) => HTMLElement} */
     const link = (label, location) => (location ? button(label, () => page.showSource({ location }), { class: "link", title: location }) : html("span", {}, label));
-    render(byId("waits"), [page.revision, waits, running, isPartial], () => [
-      running ? html("li", { class: "origin" }, html("b", {}, running), html("span", {}, words.running)) : "",
-      ...waits.map(({ thread, kind, line, since, count, holder, waker, spawned_at }) => html("li", { class: "origin" },
+    render(byId("waits"), [page.revision, waits, isPartial], () => [
+      ...waits.map(({ thread, kind, line, since, count, isNext, holder, waker, spawned_at }) => html("li", { class: "origin" },
         html("b", {}, count > 1 ? `${thread} × ${count}` : thread),
-        link(say(words.since, { wait: Reflect.get(words.waits, kind), time: seconds(since) }), line),
+        link(say(isNext ? words.runningThen : words.since, { wait: Reflect.get(words.waits, kind), time: seconds(since) }), line),
         holder ? link(say(words.heldBy, { thread: holder[0] }), holder[1]) : "",
         waker ? link(say(words.wokenBy, { thread: waker[0] }), waker[1]) : "",
         spawned_at ? link(words.spawned, spawned_at) : "")),
