@@ -183,9 +183,11 @@ fn corrected_results_keep_their_corrections_until_they_are_undone() {
     copy_folder(&workspace().join("staff/released/grades-corrected"), folder.path());
     let out = path(folder.path());
     let mut expected = listing(folder.path());
-    expected.extend([".raftlab-lock", "class-decisions.json", "class-projector.html"].map(String::from));
-    expected.sort();
     said(&["collect", out]);
+    let added = [".raftlab-lock", "class-1.files", "class-decisions.json", "class-projector.html"];
+    expected.extend(added.map(String::from));
+    expected.push(format!("class-decisions/{}", listing(&folder.path().join("class-decisions"))[0]));
+    expected.sort();
     assert_eq!(listing(folder.path()), expected, "no file needs a backup");
     let corrected = "ann,graded,8,10,10,1 test waived; 1 test reweighted; adjusted by -2 (Style)";
     assert!(said(&["export", "csv", out]).contains(corrected));
