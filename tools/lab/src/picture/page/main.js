@@ -176,7 +176,7 @@ class Page {
     const suspects = causesOf(run, this.sent ?? -1).map((event) => run.node[event]);
     const { nodes = [] } = run.file.diagnosis ?? {};
     view.node = nodes.find((node) => run.isServer(node) || run.clients.nodes.includes(node)) ?? suspects.findLast((node) => run.isServer(node)) ?? view.node;
-    set(byId("threads"), { open: isAboutWaiting(run.file) });
+    if (isAboutWaiting(run.file)) set(byId("threads"), { open: true });
     this.hitList.chosen = "";
     this.sidebar.tab = "story";
     if (isAtItsTime && this.hasEarlierCode) source.close();
