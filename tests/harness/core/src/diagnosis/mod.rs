@@ -360,15 +360,13 @@ pub(crate) fn keep_option(keep: Option<&[usize]>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
     use std::sync::atomic::{AtomicUsize, Ordering};
 
-    use labgrading::{Catalog, Scope};
+    use labgrading::Catalog;
 
     use super::*;
     use crate::judge::run::run_seed;
-    use crate::judge::scenario::{Scenario, Servers, Style};
-    use crate::recorder::Decoder;
+    use crate::judge::scenario::Scenario;
 
     /// The report for a seed of which only these runs fail, counted from 0.
     fn report_if_failing(failing: &'static [usize]) -> String {

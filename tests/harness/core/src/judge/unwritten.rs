@@ -102,15 +102,14 @@ fn names_dead_thread(message: &str) -> bool {
 mod tests {
     use std::sync::Arc;
 
-    use labgrading::{Catalog, Scope, Unwritten};
+    use labgrading::{Catalog, Unwritten};
     use labrpc::sync::Mutex;
     use labrpc::{Handlers, thread};
 
     use super::*;
     use crate::judge::run::{RunSpec, run_seed};
-    use crate::judge::scenario::{Scenario, Servers, Style};
+    use crate::judge::scenario::Scenario;
     use crate::nodes::node_of;
-    use crate::recorder::Decoder;
 
     const LONG: Duration = Duration::from_secs(5);
 

@@ -23,16 +23,14 @@ pub(super) fn grade(
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
     use std::time::Duration;
 
-    use labgrading::{Catalog, Outcome, Scope};
+    use labgrading::{Catalog, Outcome};
     use labrpc::is_std_seeded;
 
     use super::*;
     use crate::judge::run::RunSpec;
-    use crate::judge::scenario::{Scenario, Servers, Style};
-    use crate::recorder::Decoder;
+    use crate::judge::scenario::Scenario;
     use crate::rule;
 
     /// The report for a seed that sleeps for longer if it is recorded, and fails if `fails(is_recorded)`.
