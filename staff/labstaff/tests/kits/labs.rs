@@ -68,8 +68,10 @@ fn a_lab_and_a_stage_are_added_by_their_files_and_their_entries() {
     assert!(said.contains("9A     a toy") && said.contains("  5/5\n"), "{said}");
     let (exit, said, _) = cargo_lab(kit, &["test", "9a"]);
     assert_eq!(exit, 1);
+    // The line names a test too, if the shared target folder has grades of 2A.
+    let next = said.lines().find(|line| line.starts_with("Next: ")).unwrap_or_default();
     assert!(
-        said.contains("Next: 2a::vote_table"),
+        next.ends_with("2a-election.md"),
         "the lab builds on a Raft, which is not implemented yet: {said}"
     );
     let (exit, said, _) = cargo_lab(kit, &["test", "9a", "--raft", "reference"]);
