@@ -9,13 +9,13 @@ use super::test_functions::TO_PUBLISH;
 const REMARK: &str = "unknown file";
 
 pub(super) fn check_dangling(found: &Untracked) -> Result<(), String> {
-    if dangling_code(found).is_empty() {
-        return Ok(());
-    }
     let lines = list(
         "the students' kit would not compile, because these lines\nneed hidden code:",
         dangling_code(found),
     );
+    if lines.is_empty() {
+        return Ok(());
+    }
     Err(format!(
         "{lines}Put each between the lines\n  // release: omit begin\n  // release: omit end\n{TO_PUBLISH}"
     ))
