@@ -167,8 +167,8 @@ impl Weights {
 
 /// The points with which a test was graded.
 fn original_points(test: &str, catalog: &Catalog, class: &[Unscored]) -> Result<u32, String> {
-    let scores =
-        Vec::from_iter(class.iter().filter_map(|one| Some((&one.verdicts, one.verdicts.test(test)?))));
+    let scores: Vec<_> =
+        class.iter().filter_map(|one| Some((&one.verdicts, one.verdicts.test(test)?))).collect();
     let judged = scores.iter().find(|(_, score)| score.is_judged());
     let (verdicts, score) = judged.or(scores.first()).ok_or_else(|| no_such_test(test, catalog, class))?;
     if score.is_judged() {
