@@ -52,7 +52,7 @@ class Page {
     byId("logs").append(this.logs.element);
     byId("main").classList.add("ready");
     this.sidebar.describeRun();
-    if (run.verdict && !run.scenario) this.selectFailure();
+    if (run.verdict && !run.scenario) this.selectFailure(true);
     if (!run.verdict || run.scenario || run.isExperiment) this.view.focusOn(this.view.event ?? run.sending[run.ends[0]] ?? 0, byId("stage").clientWidth);
     if (run.servers === 0 || run.groups.length > 0) this.switchTo("diagram");
     readAddress(this);
@@ -168,8 +168,11 @@ class Page {
     return steps.focus !== null && steps.momentOf(steps.focus).time < run.stop;
   }
 
-  /** Selects the code that the report shows, and its moment. If `isAtItsTime`, earlier code is left out. */
-  selectFailure(isAtItsTime = false) {
+  /**
+   * Selects the failure, and its moment.
+   * @param {boolean} opensCode Selects the code that the report shows, and that code's moment instead.
+   */
+  selectFailure(opensCode) {
     const { run, view, steps, source } = this;
     view.showFailure();
     // If the violation is the arrival of a message, its sender is the suspect.
@@ -179,8 +182,8 @@ class Page {
     if (isAboutWaiting(run.file)) set(byId("threads"), { open: true });
     this.hitList.chosen = "";
     this.sidebar.tab = "story";
-    if (isAtItsTime && this.hasEarlierCode) source.close();
-    else source.openFailure();
+    if (opensCode) source.openFailure();
+    else source.close();
     this.player.moment = source.position ? steps.momentOf(source.position) : run.momentAt(run.stop);
     if (source.position) this.selectNodeOf(source.position);
     if (source.position && this.hasEarlierCode) {
@@ -190,14 +193,15 @@ class Page {
     view.relate();
   }
 
-  goToFailure(isAtItsTime = true) {
+  /** Earlier code stays closed by default, because all panes show one moment. */
+  goToFailure(opensCode = !this.hasEarlierCode) {
     if (!this.run.verdict) return;
-    this.selectFailure(isAtItsTime);
+    this.selectFailure(opensCode);
     this.player.pauseAt(this.player.moment);
   }
 
   goToReportedCode() {
-    this.goToFailure(false);
+    this.goToFailure(true);
   }
 
   /** @param {number} write */
