@@ -32,6 +32,7 @@ pub(crate) fn check(out: &Path, plan: &Plan, decided: &[Setting]) -> Result<Vec<
     }
     let superseded: BTreeSet<&String> =
         unlisted.values().flat_map(|copy| copy.copies.iter().rev().skip(1)).collect();
+    let authors = plan.authors();
     let mut lines = String::new();
     let mut settings = BTreeSet::new();
     let mut files = BTreeSet::new();
@@ -40,7 +41,7 @@ pub(crate) fn check(out: &Path, plan: &Plan, decided: &[Setting]) -> Result<Vec<
             Some(common) => Record::read_file(&folder.join(common)).ok().flatten().map(|base| base.decisions),
             None => Some(Decisions::default()),
         };
-        for difference in differences(&plan.decisions, &copy.decisions, base.as_ref(), &plan.authors()) {
+        for difference in differences(&plan.decisions, &copy.decisions, base.as_ref(), &authors) {
             if decided.contains(&difference.setting) {
                 continue;
             }
