@@ -137,7 +137,7 @@ pub(crate) enum StaffCommand {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::class::verdicts::grader::Layer;
+    use crate::class::verdicts::sandboxes::Layer;
 
     #[test]
     fn layers_of_protection_keep_their_former_names() {

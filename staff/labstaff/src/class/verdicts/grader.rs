@@ -5,7 +5,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use clap::ValueEnum;
 use lab::build::{self, Binaries};
 use lab::kit::{Code, Kit};
 use lab::os::disk;
@@ -24,24 +23,12 @@ use super::hidden_seeds::Secret;
 use super::kit_hash;
 use super::outcome::{NotBuilt, Refused, Status, SubmissionOutcome};
 use super::partial_credit::{Shares, count_seeds};
+use super::sandboxes::{self, Layer};
 use super::unscored::Unscored;
 use crate::class::intake::submission::Submission;
 use crate::class::overview::table;
 use crate::class::results_folder::plan::Plan;
 use crate::stderr::{folded, say};
-
-/// A layer of protection against malicious submissions.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Layer {
-    /// Code that uses forbidden parts of the standard library is rejected.
-    #[value(alias = "words")]
-    Lint,
-    /// Submissions are built and run in their own namespaces.
-    Bubblewrap,
-    /// Landlock and seccomp deny files, processes and the network to a student's code.
-    #[value(alias = "walls")]
-    Kernel,
-}
 
 /// The kit package that depends on the students' crates.
 const HARNESS: &str = "harness";
@@ -134,7 +121,7 @@ impl Grading for Grader<'_> {
             return Ok(());
         }
         let kit = lab::internal::for_submissions(self.tree.kit().clone());
-        let place = match self.sandboxes_of(&kit) {
+        let place = match sandboxes::available(&kit, self.without) {
             Ok(sandboxes) => self.first_that_builds(&kit, sandboxes)?,
             Err(why) => {
                 self.build_unconfined(&kit)?;
@@ -265,36 +252,6 @@ impl<'a> Grader<'a> {
     fn build_unconfined(&self, kit: &Kit) -> Result<(), Error> {
         self.tree.lay_over(&Overlay::default())?;
         build::stages(self.catalog, kit, &self.tests, self.code, None).map(drop).map_err(as_kit_error)
-    }
-
-    /// The sandboxes that this machine has, strongest first, or the reason why it has none.
-    fn sandboxes_of(&self, kit: &Kit) -> Result<Vec<Sandbox>, String> {
-        let has = |layer| !self.without.contains(&layer);
-        let labconfine = if has(Layer::Kernel) { labconfine(kit) } else { Err("disabled".into()) };
-        let bubblewrap = match has(Layer::Bubblewrap) {
-            true => Sandbox::new(kit.root(), kit.target(), true, None).map(drop),
-            false => Err("disabled".into()),
-        };
-        if let (Err(no_landlock), Err(no_bubblewrap)) = (&labconfine, &bubblewrap) {
-            return Err(format!("Landlock: {no_landlock}; bubblewrap: {no_bubblewrap}"));
-        }
-        if let Err(why) = &labconfine {
-            say(&format!("{}: {why}", table::NOT_PROVEN));
-        }
-        if let Err(why) = &bubblewrap {
-            say(&format!("{}: {why}", table::ONLY_LANDLOCK));
-        }
-        // The compiler has no network access inside the sandbox.
-        let fetched = kit.cargo().args(["fetch", "--quiet", "--locked"]).output();
-        fetched.map_err(|error| format!("cannot run cargo: {error}"))?;
-        let mut sandboxes = Vec::new();
-        if bubblewrap.is_ok() {
-            sandboxes.push(Sandbox::new(kit.root(), kit.target(), true, labconfine.clone().ok())?);
-        }
-        if let Ok(labconfine) = labconfine {
-            sandboxes.push(Sandbox::new(kit.root(), kit.target(), false, Some(labconfine))?);
-        }
-        Ok(sandboxes)
     }
 
     /// Builds a submission for a replay.
@@ -466,26 +423,6 @@ fn as_kit_error(error: Error) -> Error {
         )),
         other => other,
     }
-}
-
-/// Builds `labconfine` and checks that it works on this machine.
-fn labconfine(kit: &Kit) -> Result<PathBuf, String> {
-    let built = kit
-        .cargo()
-        .args(["build", "--quiet", "--package", "labconfine", "--message-format=json-render-diagnostics"])
-        .output();
-    let built = built.map_err(|error| format!("cannot run cargo: {error}"))?;
-    if !built.status.success() {
-        return Err(String::from_utf8_lossy(&built.stderr).trim().to_owned());
-    }
-    // Its folder depends on the user's `build.target`.
-    let messages = serde_json::Deserializer::from_slice(&built.stdout).into_iter::<serde_json::Value>();
-    let executable =
-        messages.map_while(Result::ok).find_map(|message| message["executable"].as_str().map(PathBuf::from));
-    // Build output is discarded if a submission modifies it, but this program is still needed afterwards.
-    let program = kit.target().with_file_name("labconfine");
-    fs::copy(executable.ok_or("cargo has built no program")?, &program).map_err(|error| error.to_string())?;
-    Sandbox::new(kit.root(), kit.target(), false, Some(program.clone())).map(|_| program)
 }
 
 /// True for packages in which a faulty submission can cause a compile error: the student crates and the harness

@@ -1,6 +1,7 @@
 //! Builds and runs submissions.
 //!
-//! `grader.rs` does that in a sandbox, and `control.rs` runs the reference on the tests that they fail. The result is in `unscored.rs`.
+//! `grader.rs` does that in one of `sandboxes.rs`, and `control.rs` runs the reference on the tests that they fail. The result is in
+//! `unscored.rs`.
 
 pub(crate) mod build_doubt;
 pub(crate) mod control;
@@ -14,5 +15,6 @@ pub(crate) mod outcome;
 pub(crate) mod partial_credit;
 pub(crate) mod rebuild;
 pub(crate) mod reference;
+pub(crate) mod sandboxes;
 pub(crate) mod unfinished;
 pub(crate) mod unscored;

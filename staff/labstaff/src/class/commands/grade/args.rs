@@ -9,7 +9,7 @@ use lablauncher::code::{Whose, code};
 
 use crate::class::results_folder::plan::{EVERYTHING, Shard};
 use crate::class::verdicts::control::Scope;
-use crate::class::verdicts::grader::Layer;
+use crate::class::verdicts::sandboxes::Layer;
 
 /// The text of `cargo lab grade --help`.
 pub(crate) const HELP: &str = "\
