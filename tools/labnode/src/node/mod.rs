@@ -138,6 +138,8 @@ pub(crate) struct NodeStatus {
     pub(crate) applied: Index,
     /// The number of operations that its clients have completed.
     pub(crate) operations: u64,
+    /// The number of operations in progress, including those whose clients have given up.
+    pub(crate) pending: usize,
     /// Its latest configuration; `None` if the membership is fixed.
     pub(crate) voters: Option<Voters>,
     /// The latest step of a membership change that it has worked on, and how far it has got.
@@ -231,6 +233,8 @@ impl Node {
         let commit = self.network.commit().min(last).max(applied);
         let voters = self.reconfigurer.as_ref().map(|_| Voters(self.raft.configuration()));
         let step = self.reconfigurer.as_ref().and_then(Reconfigurer::report);
-        NodeStatus { term, leads, last, commit, applied, operations: self.clients.finished(), voters, step }
+        let operations = self.clients.finished();
+        let pending = self.clients.working();
+        NodeStatus { term, leads, last, commit, applied, operations, pending, voters, step }
     }
 }

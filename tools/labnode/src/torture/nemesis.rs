@@ -254,6 +254,9 @@ impl<'a> Nemesis<'a> {
     /// Pauses the clients until the returned guard is dropped, and waits until all servers have the same log.
     pub(super) fn quiet(&mut self) -> Result<PauseGuard<'a>, Exit> {
         let quiet = self.load.quiet().ok_or(Exit::Unmet("the clients did not finish their operations"))?;
+        // A server keeps retrying an operation whose client has timed out, and a late retry would add a log entry that
+        // the scenario does not expect. A buggy server may never finish, so the scenario goes on after a timeout.
+        self.until(|statuses| statuses.iter().flatten().all(|status| status.pending == 0))?;
         let (mut before, mut times) = (None, 0);
         let is_quiet = self.until(|statuses| {
             let log = |status: &Option<NodeStatus>| status.map(|NodeStatus { term, last, .. }| (term, last));
