@@ -215,6 +215,9 @@ fn figure_8(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
 
     nemesis.start(first.server)?;
     let third = nemesis.leader_after(second.term)?;
+    if third.server != first.server {
+        return Err(Exit::Unmet("the first leader was not elected again"));
+    }
     nemesis.until(have_same_log)?;
     nemesis.within(TEMPTATION, have_committed_all)?;
     nemesis.kill(first.server)?;
