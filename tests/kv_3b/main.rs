@@ -272,7 +272,7 @@ const DENSE: Load = Load { keys: 3, gets: 0.4, puts: 0.15, rest: Duration::from_
 
 /// One server gets random requests and duplicates. In between, it restarts, installs snapshots, or commits a request late.
 /// A model of the contract judges each reply.
-#[allow(dead_code, reason = "earlier catalogues lack this test")]
+#[allow(dead_code, reason = "a course's catalogue may lack this test")]
 fn random_requests(test: Graded) {
     test.with_service_model();
 }

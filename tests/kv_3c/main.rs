@@ -89,7 +89,7 @@ fn voter_restarts(test: Graded) {
 }
 
 /// A get never sees a snapshot that is only partly installed.
-#[allow(dead_code, reason = "earlier catalogues lack this test")]
+#[allow(dead_code, reason = "a course's catalogue may lack this test")]
 fn get_during_install(test: Graded) {
     test.with_service_script(3, Some(1_000), installs::get_during_install);
 }

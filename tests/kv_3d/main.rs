@@ -68,7 +68,7 @@ fn swap_storm(test: Graded) {
 }
 
 /// Like `3b::random_requests`, with swaps.
-#[allow(dead_code, reason = "earlier catalogues lack this test")]
+#[allow(dead_code, reason = "a course's catalogue may lack this test")]
 fn random_requests(test: Graded) {
     test.with_swap_model();
 }

@@ -214,7 +214,7 @@ fn stalled_reads(test: Graded) {
 }
 
 /// One server reads beside a model of its peers. It must stay safe if one of its threads is preempted at any point.
-#[allow(dead_code, reason = "earlier catalogues lack this test")]
+#[allow(dead_code, reason = "a course's catalogue may lack this test")]
 fn races(test: Graded) {
     test.with_read_races();
 }

@@ -3,7 +3,6 @@
 mod arguments;
 mod chart;
 mod lesson;
-mod stories;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -30,9 +29,6 @@ pub(crate) fn run(words: &[OsString]) -> Result<(), Error> {
         put(table::list(&FAMILIES));
         return Ok(());
     };
-    if name == stories::OPTION {
-        return stories::run(options);
-    }
     if let Some(family) = FAMILIES.iter().find(|family| name == family.name && options.is_empty()) {
         put(table::list([family]));
         return Ok(());

@@ -175,7 +175,7 @@ fn no_output_replaces_a_source_file() {
 
 #[test]
 fn no_output_loses_a_foreign_or_edited_file() {
-    for line in ["redlock --out", "zookeeper-lock --out", "--story redlock-restart"] {
+    for line in ["redlock --out", "zookeeper-lock --out"] {
         foreign::assert_keeps_files("out", |file| {
             super::run(&Vec::from_iter(line.split(' ').map(OsString::from).chain([file.into()]))).is_ok()
         });

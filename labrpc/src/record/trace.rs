@@ -139,12 +139,6 @@ fn text_of(what: &What<'_>) -> (NodeId, Text) {
 }
 
 impl What<'_> {
-    /// The former name of [`What::describe`].
-    #[doc(hidden)]
-    pub fn in_words(&self) -> String {
-        self.describe()
-    }
-
     /// Describes an event that affects a whole node. Returns an empty string for all other events.
     pub fn describe(&self) -> String {
         match *self {

@@ -25,7 +25,7 @@ use crate::record::{Recorder, What};
 use crate::streams::{Purpose, Stream};
 use crate::units::nanos;
 
-pub use self::run::{Diagnostics, Report, run, run_with_limits, run_with_panics};
+pub use self::run::{Diagnostics, Report, run, run_with_limits};
 pub use self::seeding::is_std_seeded;
 pub use self::world::{NoResult, World, stall_next_thread};
 

@@ -74,20 +74,7 @@ const LEAK_MAX: isize = 8 << 20;
 ///
 /// If called inside a simulation, or if there is a bug in labrpc.
 pub fn run<T: Send + 'static>(config: &Config, test: impl FnOnce(World) -> T + Send + 'static) -> Report<T> {
-    run_with_panics(config, test).0
-}
-
-/// Like [`run`], but also returns each panic with its thread, in order. This includes the `todo!`s that were reached.
-///
-/// # Panics
-///
-/// If called inside a simulation, or if there is a bug in labrpc.
-pub fn run_with_panics<T: Send + 'static>(
-    config: &Config,
-    test: impl FnOnce(World) -> T + Send + 'static,
-) -> (Report<T>, Vec<ThreadPanic>) {
-    let (report, diagnostics) = run_with_limits(config, Limits::NONE, test);
-    (report, diagnostics.panics)
+    run_with_limits(config, Limits::NONE, test).0
 }
 
 /// Like [`run`], but fails a run that exceeds the `limits`.

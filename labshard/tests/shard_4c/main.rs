@@ -199,7 +199,7 @@ fn fault_storm(test: Graded) {
 }
 
 /// Like `3b::random_requests`, while shards migrate to another group and back.
-#[allow(dead_code, reason = "earlier catalogues lack this test")]
+#[allow(dead_code, reason = "a course's catalogue may lack this test")]
 fn random_requests(test: Graded) {
     test.with_group_model();
 }

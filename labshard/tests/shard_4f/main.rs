@@ -116,7 +116,7 @@ fn fault_storm(test: Graded) {
 }
 
 /// Like `4c::random_requests`, with the requests of two-phase commit and of recovery.
-#[allow(dead_code, reason = "earlier catalogues lack this test")]
+#[allow(dead_code, reason = "a course's catalogue may lack this test")]
 fn random_requests(test: Graded) {
     test.with_participant_model();
 }

@@ -13,10 +13,6 @@ use std::path::PathBuf;
 #[cfg(target_os = "linux")]
 mod linux;
 
-// Former names.
-#[doc(hidden)]
-pub use self::{Permissions as Openings, confine as put_up};
-
 /// The permissions that confined code retains.
 #[derive(Clone, Debug, Default)]
 pub struct Permissions {

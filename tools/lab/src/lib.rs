@@ -22,7 +22,6 @@
 
 pub mod build;
 pub mod commands;
-mod compat;
 mod error;
 pub mod exit;
 pub mod kit;
@@ -38,8 +37,6 @@ pub mod terminal;
 #[cfg(windows)]
 use windows_sys as _;
 
-#[doc(hidden)]
-pub use self::compat::*;
 pub use self::error::Error;
 
 /// For the kit's own crates. Any release may change these items.

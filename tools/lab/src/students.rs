@@ -63,16 +63,6 @@ pub(crate) fn is_optional_lab(lab: &Lab) -> bool {
     valid().stages.iter().filter(|stage| stage.lab() == lab.id).all(|stage| stage.is_further)
 }
 
-/// True if only optional stages need this module. The path is relative to the kit.
-pub fn is_further_module(module: &str) -> bool {
-    let mut stages = valid().stages.iter().filter(|stage| is_of_module(&stage.file, module)).peekable();
-    match stages.peek() {
-        Some(_) => stages.all(|stage| stage.is_further),
-        // A stage names only one of the files that it needs.
-        None => labs().iter().any(|lab| is_optional_lab(lab) && lab.modules.iter().any(|own| own == module)),
-    }
-}
-
 /// The kit-relative paths of the modules that students write. Each is a file, a folder, or both.
 pub fn modules() -> impl Iterator<Item = &'static str> {
     labs().iter().flat_map(|lab| &lab.modules).map(String::as_str)

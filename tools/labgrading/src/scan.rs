@@ -45,22 +45,6 @@ pub(super) fn is_stub(code: &str, function: &str) -> bool {
     (1..body.len()).any(|index| matches!(body[index - 1].text, "{" | "}" | ";") && is_todo(&body[index..]))
 }
 
-/// True if `code` declares a global allocator, itself or through the harness's macro.
-pub(crate) fn declares_allocator(code: &str) -> bool {
-    tokens(code).iter().any(|token| matches!(token.text, "global_allocator" | "use_caching_allocator"))
-}
-
-/// The relative paths of the files that `code` may include, as modules or with `include!`.
-pub(crate) fn included_files(code: &str) -> Vec<String> {
-    let tokens = Vec::from_iter(tokens(code).iter().map(|token| token.text));
-    let files = (0..tokens.len()).flat_map(|index| match tokens[index..] {
-        ["mod", name, ";", ..] => vec![format!("{name}.rs"), format!("{name}/mod.rs")],
-        ["[", "path", "=", path, ..] | ["include", "!", "(", path, ..] => vec![path.trim_matches('"').into()],
-        _ => Vec::new(),
-    });
-    files.collect()
-}
-
 fn is_todo(tokens: &[Token<'_>]) -> bool {
     matches!(
         tokens,

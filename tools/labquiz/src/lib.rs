@@ -27,6 +27,5 @@ mod suite;
 pub use self::diff::{DiffLine, LineKind};
 pub use self::question::{ALTERNATIVES, PROMPT, Question};
 pub use self::quiz::Quiz;
-#[allow(deprecated)]
-pub use self::scope::{HEALTHY_TESTS, PANIC_RULES, PRECAUTION_RULES, stages};
+pub use self::scope::stages;
 pub use self::solution::Solution;

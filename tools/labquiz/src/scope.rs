@@ -10,7 +10,7 @@ use labgrading::{Catalog, Faults, Stage, Test};
 const STAGES: [&str; 6] = ["2a", "2b", "2c", "2d", "3a", "3b"];
 
 /// The tests that inject no fault, for a catalogue of an earlier release, which does not say so.
-pub const HEALTHY_TESTS: [&str; 9] = [
+const HEALTHY_TESTS: [&str; 9] = [
     "2a::initial_election",
     "2a::quiet_cluster",
     "2b::basic_agree",
@@ -20,22 +20,6 @@ pub const HEALTHY_TESTS: [&str; 9] = [
     "3a::concurrent",
     "3b::snapshot_size",
     "3b::speed",
-];
-
-/// The rules whose violation says something about Rust, but nothing about the protocol.
-#[deprecated = "the report of such a violation has no `harm`"]
-pub const PANIC_RULES: [&str; 3] = ["NO_PANIC", "NO_OVERFLOW", "REPEATABLE"];
-
-/// The rules about what is on disk. A test reports their violation at once, without waiting for the crash that would
-/// do the harm.
-#[deprecated = "use the `harm` of a report"]
-pub const PRECAUTION_RULES: [&str; 6] = [
-    "SAVED_BEFORE_ANSWER",
-    "VOTE_STAYS_SAVED",
-    "SAVED_BEFORE_LEADING",
-    "SAVED_BEFORE_COMMIT",
-    "NO_HOLE",
-    "SNAPSHOT_SAVED_WITH_INDEX",
 ];
 
 pub(crate) fn faults(test: &Test) -> Faults {

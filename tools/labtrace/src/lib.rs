@@ -30,7 +30,6 @@
 pub mod analysis;
 mod append_reply;
 mod causes;
-mod compat;
 mod describe;
 mod event;
 #[doc(hidden)]
@@ -64,7 +63,7 @@ pub mod variables;
 mod watching;
 mod write_text;
 
-pub use self::analysis::{CausalHistory, Divergence, FailurePoint};
+pub use self::analysis::FailurePoint;
 pub use self::describe::{Line, cut, seconds};
 pub use self::event::{
     Bytes, Call, Direction, EntryId, Event, EventKind, Index, Message, Payload, Saved, Stall, Term, micros,
@@ -78,7 +77,6 @@ pub use self::row::{Kind, Row};
 pub use self::shards::{ShardChange, ShardEvent, ShardOwnership};
 pub use self::trace::{Linearization, Trace, Writer};
 
-pub use self::compat::*;
 #[doc(hidden)]
 pub use self::file::{Diagnosis, Path, steps as stored_steps};
 #[doc(hidden)]

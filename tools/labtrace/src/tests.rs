@@ -11,7 +11,8 @@ mod variables;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::analysis::{Question, Symptom};
+use crate::analysis::{Question, Symptom, divergence};
+use crate::report::in_columns;
 use crate::trace::EVENTS_MAX;
 use crate::{
     Direction, Entries, EntryId, EventKind, FailurePoint, Kind, Message, Outline, Payload, Run, Saved, Stall,
@@ -223,10 +224,11 @@ fn two_runs_part_where_one_has_what_the_other_lacks() {
     there.store(40, 1, 1, 2, &[1, 1]);
     let (here, there) = (here.finish(), there.finish());
     let past = here.events_before(moment(5));
-    let divergence = here.divergence(&there, Duration::ZERO, &past).expect("they differ");
-    assert!(divergence.lines[0].ends_with("S1 -> S2  AppendEntries term 1, prev 0@0, [1@1], commit 1"));
-    assert!(divergence.lines[1].ends_with("S1 -> S2  AppendEntries term 1, prev 0@0, [1@1 2@1], commit 1"));
-    assert_eq!(here.divergence(&here, Duration::ZERO, &past), None);
+    let (_, lines) = divergence(&here, &there, Duration::ZERO, &past.told).expect("they differ");
+    let lines = in_columns(&lines);
+    assert!(lines[0].ends_with("S1 -> S2  AppendEntries term 1, prev 0@0, [1@1], commit 1"));
+    assert!(lines[1].ends_with("S1 -> S2  AppendEntries term 1, prev 0@0, [1@1 2@1], commit 1"));
+    assert!(divergence(&here, &here, Duration::ZERO, &past.told).is_none());
 }
 
 #[test]
@@ -292,7 +294,7 @@ fn the_stall_after_which_a_thread_acted_is_shown_rather_than_later_ones() {
             script.writer.acted(number, ms(from + 10));
         }
     }
-    let lines = script.finish().stalls_before(ms(90), "tests/src");
+    let lines = script.finish().stalls_behind(ms(90), "tests/src", &[]);
     let is_told = |line: &&String| !line.contains("meanwhile");
     let expected = [
         "S2  0.010000  '0' stalled for 10.0ms",

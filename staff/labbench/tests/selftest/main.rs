@@ -33,17 +33,3 @@ fn a_run_that_repeats_is_not_reported() {
     }
     assert_eq!(repeat_report("2a::vote_table", 3, asks_once), None);
 }
-
-/// Instructors' own tests may use these names. This only needs to compile.
-#[expect(dead_code)]
-fn released_names(
-    kv: &mut harness::KvCluster,
-    client: harness::Client,
-    _: harness::Finding,
-    _: harness::Onlookers,
-) {
-    let busy: harness::Busy = kv.work(&[client], harness::Load::default());
-    kv.give_up_after(client, 1);
-    kv.stop_work(&busy);
-    harness::record_story("name", 1, drop);
-}

@@ -69,7 +69,7 @@ impl Bug {
             stage,
             class,
             seeds,
-            violates: violates.into_iter().map(rule_id).collect(),
+            violates,
             report,
             shows: field("shows").ok(),
             omits: field("omits").ok(),
@@ -174,14 +174,6 @@ impl Collection {
     }
 }
 
-/// The ID of the rule with this name. Released patches may use either of two aliases.
-fn rule_id(name: String) -> String {
-    match name.as_str() {
-        "COMMITTED_ONLY_BY_MAJORITY" | "COMMITTED_ONCE_MAJORITY_HAS_IT" => "COMMITTED_BY_MAJORITY".into(),
-        _ => name,
-    }
-}
-
 #[cfg(test)]
 const EXAMPLE: &str =
     "id: E99\nname: a-bug\nstage: 2a\nclass: safety\nseeds: 20\n\nWhat is wrong.\n\n--- one\n@@\n-x\n+y\n";
@@ -213,16 +205,6 @@ mod tests {
         let (head, _) = EXAMPLE.split_once("--- ").unwrap();
         assert_eq!(parse(head).unwrap_err(), "it has no patch");
         assert!(parse(&format!("on: wrong_from_the_start\n{head}")).is_ok());
-    }
-
-    #[test]
-    fn an_alias_names_the_same_rule_as_in_the_harness() {
-        use harness_core::rule::{COMMITTED_ONCE_MAJORITY_HAS_IT, COMMITTED_ONLY_BY_MAJORITY, NO_PANIC};
-        let header = "violates: COMMITTED_ONCE_MAJORITY_HAS_IT COMMITTED_ONLY_BY_MAJORITY NO_PANIC";
-        let bug = Bug::parse(Patch::parse(Path::new("E99.patch"), &format!("{header}\n{EXAMPLE}"))).unwrap();
-        let ids = [COMMITTED_ONCE_MAJORITY_HAS_IT, COMMITTED_ONLY_BY_MAJORITY, NO_PANIC]
-            .map(|rule| rule.id().unwrap());
-        assert_eq!(bug.violates, ids);
     }
 
     #[test]

@@ -186,18 +186,6 @@ pub fn starting_at(mut files: Files, root: &Path, lab: &str, required: &[&str]) 
     Ok(files)
 }
 
-/// Superseded by [`with_reference`] and [`starting_at`].
-#[doc(hidden)]
-pub fn with_raft(files: Files, root: &Path, from: &str, to: &str) -> Result<Files, String> {
-    starting_at(with_reference(files, root, from, to)?, root, "3", &[])
-}
-
-/// Superseded by [`with_reference`] and [`starting_at`].
-#[doc(hidden)]
-pub fn with_kv(files: Files, root: &Path, from: &str, to: &str) -> Result<Files, String> {
-    starting_at(with_reference(files, root, from, to)?, root, "4", &["4a", "4b", "4c"])
-}
-
 /// Removes the catalogue lines that mark the given stages as optional.
 fn with_required_stages(catalog: &str, stages: &[&str]) -> String {
     let mut is_required = false;
@@ -287,12 +275,7 @@ fn check_markers(path: &str, content: &[u8]) -> Result<(), String> {
     marks::check(&ascii_text(content), is_utf8).map_err(|why| format!("{path}, {why}"))
 }
 
-/// The number of the first line that has a marker, or something like one. No file of a student kit may have one.
-pub fn find_marker(content: &[u8]) -> Option<usize> {
-    find_markers(content).first().copied()
-}
-
-/// Like [`find_marker`], but for all such lines.
+/// The numbers of the lines that have a marker, or something like one. No file of a student kit may have one.
 pub fn find_markers(content: &[u8]) -> Vec<usize> {
     marks::find(&ascii_text(content))
 }

@@ -133,22 +133,3 @@ pub(crate) enum StaffCommand {
     #[command(long_about = release::HELP)]
     Release(ReleaseArguments),
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::class::verdicts::sandboxes::Layer;
-
-    #[test]
-    fn layers_of_protection_keep_their_former_names() {
-        for names in ["kernel,lint", "walls,words"] {
-            let matches =
-                definition().try_get_matches_from(["lab", "grade", "DIR", "--without", names]).unwrap();
-            let Ok(Invocation(Request::Staff(StaffCommand::Grade(arguments)))) = Invocation::of(&matches)
-            else {
-                panic!("this is the command grade");
-            };
-            assert_eq!(arguments.without, [Layer::Kernel, Layer::Lint]);
-        }
-    }
-}

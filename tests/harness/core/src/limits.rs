@@ -73,10 +73,6 @@ pub const DEPOSED_WITHIN: Duration = Duration::from_secs(5);
 /// `make`, `start` and `get_state` should not block. If they take this long, they are assumed to hang.
 pub const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 
-/// Like [`ANSWER_WITHIN`], for a server whose threads stall at random.
-#[deprecated = "use a `Deadline` of `ANSWER_WITHIN`, which excludes stalls"]
-pub const STALLED_ANSWER_WITHIN: Duration = Duration::from_secs(120);
-
 /// The interval at which the harness polls the servers while waiting.
 pub const POLL_INTERVAL: Duration = Duration::from_millis(50);
 

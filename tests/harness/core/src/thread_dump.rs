@@ -1,10 +1,6 @@
 //! Interprets the list of a server's waiting threads.
 
-mod compat;
-
 use labrpc::{ThreadRole, WaitReason, WaitingThread};
-
-pub use self::compat::{Awaits, Thread, blocked_event_loop, short_name};
 
 /// The thread that receives the messages that a server applies.
 pub const SERVICE: &str = "service";

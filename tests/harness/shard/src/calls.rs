@@ -125,12 +125,3 @@ impl ShardCluster {
         self.nodes.values().flat_map(|nodes| nodes.all())
     }
 }
-
-#[cfg(test)]
-mod tests {
-    /// `cargo-semver-checks` does not see through type aliases.
-    const _: () = {
-        const fn assert_send<T: Send>() {}
-        assert_send::<(super::Job<()>, harness_kv::Doing<()>, harness_kv::Pending)>();
-    };
-}

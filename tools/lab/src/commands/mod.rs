@@ -57,8 +57,6 @@ pub use self::run_kind::RunKind;
 pub use self::search::{SearchArguments, search};
 pub use self::select_run::{Part, RecordedRun, RunArguments};
 pub use self::status::status;
-#[doc(hidden)]
-pub use self::status::status as stand;
 pub use self::test::{TestArguments, TestOptions, test, test_with};
 pub use self::trace::{TraceArguments, TraceFields, trace, trace_with};
 pub use self::view::{ViewArguments, view, view_with};

@@ -66,7 +66,6 @@ pub fn changes(kit: &Kit) -> Result<Vec<Change>, Error> {
 fn is_built(file: &str) -> bool {
     !["clippy.toml", "rustfmt.toml", ".md"].iter().any(|end| file.ends_with(end))
         && !file.starts_with("experiments/")
-        && !file.starts_with("tests/stories/")
 }
 
 /// A one-line warning about the changes, if there are any.

@@ -11,12 +11,7 @@ use crate::students;
 const FILE: &str = "compile-error.json";
 
 /// Errors with a certain cause that rustc cannot know: the fragments that its message contains, and the fix.
-const KNOWN: [(&[&str], &str); 3] = [
-    (
-        &["`crate::Started`"],
-        "This file was written for an older kit. `Started` is now `EntryId`, with the fields `index` and `term`, and \
-         `start` takes `self: &Arc<Self>`.",
-    ),
+const KNOWN: [(&[&str], &str); 2] = [
     (&["no method named `unwrap` found for struct", "Guard<"], NO_POISONING),
     (&["no method named `expect` found for struct", "Guard<"], NO_POISONING),
 ];
@@ -130,7 +125,6 @@ mod tests {
     #[test]
     fn only_a_certain_cause_gets_a_fix() {
         let fix = |message| error(None, message).known_fix();
-        assert!(fix("unresolved import `crate::Started`").unwrap().contains("`EntryId`"));
         assert_eq!(fix("unresolved import `crate::Start`"), None);
         let on_guard = "no method named `unwrap` found for struct `labrpc::sync::MutexGuard<'_, State>` in the current scope";
         assert_eq!(fix(on_guard), Some(NO_POISONING.into()));

@@ -51,8 +51,6 @@ pub(crate) use self::refusal::lost_state;
 pub(crate) use self::witness::{Evidence, back_up_unless_witness, highest_id_seen};
 
 pub use self::incremental::IncrementalStore;
-#[doc(hidden)]
-pub use self::incremental::IncrementalStore as Gradual;
 pub(crate) use self::snapshots::Snapshots;
 pub use self::store::Store;
 pub use self::store_error::StoreError;

@@ -12,7 +12,6 @@ use super::relevance::{HistoryBuilder, ReportedEvent, Weight};
 use crate::describe::Line;
 use crate::event::{Event, EventKind};
 use crate::groups::Group;
-use crate::report::in_columns;
 use crate::trace::Trace;
 
 /// The maximum number of lines in a report.
@@ -25,24 +24,6 @@ const LINES_MIN: usize = 6;
 /// received.
 const CHAIN_MAX: usize = 12;
 
-/// The events that led to a failure, by index in the trace.
-#[derive(Clone, Debug, Default)]
-pub struct CausalHistory {
-    /// The lines of a report.
-    pub lines: Vec<String>,
-    /// The events shown in `lines`, each with its text minus the timestamp.
-    pub told: Vec<(usize, String)>,
-    /// The failing event, after its inferred causes; empty if the failure is not a single event.
-    pub chain: Vec<usize>,
-}
-
-impl CausalHistory {
-    /// True if some of the lines begin with `>`. The kit's own histories have no such line.
-    pub fn has_marks(&self) -> bool {
-        self.lines.iter().any(|line| line.starts_with('>'))
-    }
-}
-
 /// An event that a report can show.
 pub(super) struct RankedEvent {
     pub(super) index: usize,
@@ -51,13 +32,12 @@ pub(super) struct RankedEvent {
     pub(super) is_essential: bool,
 }
 
-/// The events that led to the failure at `moment`, oldest first; only those that concern `group`, if given.
-pub(super) fn history(trace: &Trace, group: Option<Group>, moment: FailurePoint) -> CausalHistory {
-    let (mut events, chain) = ranked_events(trace, group, moment);
+/// The events that led to the failure at `moment`, oldest first, each with its index and its description; only those
+/// that concern `group`, if given.
+pub(super) fn history(trace: &Trace, group: Option<Group>, moment: FailurePoint) -> Vec<(usize, String)> {
+    let (mut events, _) = ranked_events(trace, group, moment);
     events.sort_by_key(|event| event.index);
-    let described = events.iter().map(|event| (event.index, event.line.without_time())).collect();
-    let lines: Vec<Line> = events.into_iter().map(|event| event.line).collect();
-    CausalHistory { lines: in_columns(&lines), told: described, chain }
+    events.iter().map(|event| (event.index, event.line.without_time())).collect()
 }
 
 /// The events of [`history`], least relevant first, and the causal chain.

@@ -7,17 +7,8 @@ use super::causal_history::notable_events;
 use crate::describe::Line;
 use crate::trace::Trace;
 
-/// The first event in a failure's causal history that another run lacks, and what the node does in that run instead.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Divergence {
-    /// The index of the event in this run.
-    pub event: usize,
-    /// The event in this run, and its counterpart in the other.
-    pub lines: [String; 2],
-}
-
 /// Compares the `events` that led to a failure with a passing run that is identical up to `from`. Returns the index of the
-/// first that differs, and the lines of that event and of its counterpart. See [`Trace::divergence`].
+/// first that differs, and the lines of that event and of its counterpart. Timestamps are ignored.
 pub fn divergence(
     trace: &Trace,
     other: &Trace,

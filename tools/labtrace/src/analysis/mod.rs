@@ -15,7 +15,6 @@ mod group_table;
 mod handling;
 mod inputs;
 mod latency;
-mod methods;
 mod output;
 mod piece;
 mod positions;
@@ -32,6 +31,8 @@ mod setup;
 mod shard_table;
 mod stack;
 mod stalls;
+#[cfg(test)]
+mod tests;
 mod threads;
 mod timeline;
 mod wake_ups;
@@ -39,9 +40,8 @@ mod writes;
 
 use std::collections::BTreeSet;
 
-pub use self::causal_history::CausalHistory;
 use self::causal_history::ranked_events;
-pub use self::divergence::{Divergence, divergence};
+pub use self::divergence::divergence;
 pub use self::positions::Position;
 pub(crate) use self::positions::{step_of_event, step_of_update};
 pub use self::question::{FailurePoint, Input, Question, Symptom, Timeline};
@@ -49,6 +49,7 @@ use self::ranking::Ranking;
 pub use self::selection::{Selection, select};
 pub use self::stack::describe_call;
 pub use self::threads::describe_idle;
+pub use self::wake_ups::{note_lost_wake_up, wake_ups_to_try};
 use crate::event::{Direction, Payload};
 use crate::execution::Rejected;
 use crate::groups::{Group, PLAIN};
@@ -105,7 +106,7 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     // The round stands for all of its repetitions.
     ranked.retain(|event| !stuck.as_ref().is_some_and(|stuck| stuck.includes(trace, event.index)));
     let mut events = match timeline {
-        Some(Timeline { events: [], .. }) => causal_history::history(trace, group, moment).told,
+        Some(Timeline { events: [], .. }) => causal_history::history(trace, group, moment),
         Some(timeline) => timeline.events.to_vec(),
         None => Vec::new(),
     };

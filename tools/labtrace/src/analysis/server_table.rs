@@ -4,9 +4,9 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use crate::event::Index;
-use crate::groups::Group;
+use crate::groups::{Group, PLAIN};
 use crate::raft_fields::{Memories, Memory};
-use crate::report::{Detail, Level, Row, Section, SectionKind, ServerRow, ServerTable};
+use crate::report::{Detail, Level, Row, Section, SectionKind, ServerRow, ServerTable, lines_of};
 use crate::server_state::{Log, Role, ServerState, ServerStates};
 use crate::trace::Trace;
 use crate::variables::Watching;
@@ -19,7 +19,18 @@ pub(super) fn servers(trace: &Trace, group: Group, at: Duration) -> Option<Secti
     Some(Section::new(SectionKind::Servers, format!("at the failure, {origin}"), rows))
 }
 
-/// The table of [`Trace::state_table_in`], after a phrase that says where the values come from.
+impl Trace {
+    /// Formats the state of the first `shown` servers at time `at`. Returns no lines if nothing is known.
+    pub fn state_table(&self, at: Duration, shown: usize) -> Vec<String> {
+        match server_table(self, Group { letter: PLAIN, first: 1, servers: shown }, at) {
+            Some((_, table)) => lines_of(&[Row::Servers(table)]),
+            None => Vec::new(),
+        }
+    }
+}
+
+/// Watched variables have their real values. The others are inferred, and `?` marks those that the run has not revealed,
+/// or on which its events disagree. The table comes after a phrase that says where the values come from.
 pub(super) fn server_table(trace: &Trace, group: Group, at: Duration) -> Option<(String, ServerTable)> {
     let then = trace.states_at(at)?;
     let mut memories = Memories::new(trace);

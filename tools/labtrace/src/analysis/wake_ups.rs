@@ -17,7 +17,7 @@ const LEADS: [Duration; 2] = [Duration::from_millis(400), Duration::from_millis(
 const HOPS_MAX: usize = 8;
 
 /// The threads that wait on a condition variable at time `at`, each with the times at which to wake it.
-pub(super) fn wake_ups_to_try(trace: &Trace, at: Duration) -> Vec<(usize, Duration)> {
+pub fn wake_ups_to_try(trace: &Trace, at: Duration) -> Vec<(usize, Duration)> {
     let waits = trace.execution.waits_at(at).filter(|wait| wait.kind == WaitKind::Notification);
     let times = LEADS.map(|lead| at.saturating_sub(lead));
     waits
@@ -25,8 +25,13 @@ pub(super) fn wake_ups_to_try(trace: &Trace, at: Duration) -> Vec<(usize, Durati
         .collect()
 }
 
+/// Records in `trace` the wake-up with which a `rerun` got past the failure at time `at`.
+pub fn note_lost_wake_up(trace: &mut Trace, rerun: &Trace, at: Duration) {
+    trace.spurious_wake_up = effective_wake_up(rerun, at);
+}
+
 /// The first wake-up that had an effect in a `rerun` that got past the failure at time `at`.
-pub(super) fn effective_wake_up(rerun: &Trace, at: Duration) -> Option<SpuriousWakeUp> {
+fn effective_wake_up(rerun: &Trace, at: Duration) -> Option<SpuriousWakeUp> {
     let first = rerun.events.partition_point(|event| event.at + LEADS[0] < at);
     let mut indices = (first..rerun.events.len()).take_while(|&index| rerun.events[index].at <= at);
     let (wait, effect) = indices.find_map(|index| Some((spurious_cause(rerun, index)?, index)))?;

@@ -72,7 +72,7 @@ fn a_later_group_has_its_own_names_votes_and_past() {
     assert!(trace.lines().contains(&"t=0.007000  Y0  is partitioned from Y1, Y2".into()));
     assert_eq!(trace.group_named_in("X0 and Y1"), None);
     let group = trace.group_named_in("Y1's vote, K0 and Y2").expect("both servers are in Y");
-    let table = trace.state_table_in(group, ms(30));
+    let table = trace.titled_table(group, ms(30)).1;
     // Y1 acts as leader, but the vote never reaches it.
     assert!(table[2].starts_with("Y1     1  ?          Y1"), "{table:#?}");
     assert!(table[3].starts_with("Y2     1  follower   Y1"), "{table:#?}");

@@ -75,7 +75,7 @@ fn only_a_thread_that_waits_for_a_notification_is_woken_in_a_rerun() {
         Script::new(),
         vec![wait(1, WaitKind::Notification, 7, 900), wait(2, WaitKind::Lock, 9, 0)],
     );
-    assert_eq!(trace.wake_ups_to_try(MS(1_000)), [(1, MS(975))]);
+    assert_eq!(crate::analysis::wake_ups_to_try(&trace, MS(1_000)), [(1, MS(975))]);
     let timeout = Question { symptom: Symptom::Timeout, ..question(1_000) };
     assert_eq!(section(&trace, timeout, SectionKind::WakeUp), None, "no rerun has shown anything");
 }

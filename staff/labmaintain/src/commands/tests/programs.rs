@@ -13,7 +13,7 @@ const CARGO_LAB: [&str; 4] = ["lab", "lablauncher", "labmaintain", "labstaff"];
 
 /// Each other program, its `clap` fields that hold a path, and the test that tries what it writes to a path that the
 /// user names. A program that does not derive its parser has no fields.
-const PROGRAMS: [(&str, &str, Option<&str>); 17] = [
+const PROGRAMS: [(&str, &str, Option<&str>); 16] = [
     // This benchmark needs a build of its own, so only the function that writes its file is tried.
     ("labbench cluster", "", Some("tools/laboutput/tests/outputs.rs")),
     ("labbench runtime", "", None),
@@ -30,7 +30,6 @@ const PROGRAMS: [(&str, &str, Option<&str>); 17] = [
     ("labstaff seed-target", "", Some("staff/labstaff/tests/it/seed_target.rs")),
     ("labtxn", "", None),
     ("labtxn scale", "", Some("staff/labstaff/tests/kits/outputs.rs")),
-    ("harness stories", "", Some("experiments/src/command/tests.rs")),
     ("raftlab", "folder", Some("staff/raftlab/tests/init.rs")),
 ];
 

@@ -14,12 +14,10 @@ use crate::stderr::say;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Layer {
     /// Code that uses forbidden parts of the standard library is rejected.
-    #[value(alias = "words")]
     Lint,
     /// Submissions are built and run in their own namespaces.
     Bubblewrap,
     /// Landlock and seccomp deny files, processes and the network to a student's code.
-    #[value(alias = "walls")]
     Kernel,
 }
 

@@ -9,6 +9,7 @@ use labgrading::Test;
 use labrpc::{Config, Recording, Turn};
 use labtrace::Trace;
 use labtrace::analysis::{Selection, Symptom, select};
+use labtrace::analysis::{note_lost_wake_up, wake_ups_to_try};
 use labtrace::internal::{FULL_TRACE, choose_gap, note_gap};
 use labtrace::variables::Watching;
 use parking_lot::Mutex;
@@ -43,7 +44,7 @@ pub(super) fn wake_ups(recorded: &SeedRun) -> Vec<(usize, Duration)> {
         (Err(violation), Some(trace))
             if violation.rule.symptom() == Symptom::Timeout && recorded.cost < COST_MAX =>
         {
-            trace.wake_ups_to_try(violation.at)
+            wake_ups_to_try(trace, violation.at)
         }
         _ => Vec::new(),
     }
@@ -77,7 +78,7 @@ fn with_lost_wake_up(run: RunSpec<'_>, config: Config, mut recorded: SeedRun) ->
         threads.into_iter().take(if is_promising { THREADS_MAX } else { 0 }).find_map(prove)
         && let Some(trace) = &mut recorded.trace
     {
-        trace.note_lost_wake_up(&rerun, violation.at);
+        note_lost_wake_up(trace, &rerun, violation.at);
     }
     recorded
 }

@@ -195,14 +195,17 @@ mod tests {
     #[test]
     fn a_todo_explains_only_the_panics_of_threads_that_wait_for_its_thread() {
         let blamed = |message, call: fn()| {
-            let (_, panics) = labrpc::run_with_panics(&labrpc::Config::new(1), move |world| {
-                let node = world.add_node("S0");
-                world.start(node, LONG, Handlers::new).expect("it starts immediately");
-                world.spawn_on(node, "start", call);
-                thread::sleep(LONG);
-            });
+            let config = labrpc::Config::new(1);
+            let (_, diagnostics) =
+                labrpc::run_with_limits(&config, labrpc::limits::Limits::NONE, move |world| {
+                    let node = world.add_node("S0");
+                    world.start(node, LONG, Handlers::new).expect("it starts immediately");
+                    world.spawn_on(node, "start", call);
+                    thread::sleep(LONG);
+                });
             let failure = Failure { at: LONG, cause: Cause::Stopped { message: String::new() } };
-            not_started(&Violation::new(rule::NO_PANIC, "", message), &failure, &panics, &[]).is_some()
+            not_started(&Violation::new(rule::NO_PANIC, "", message), &failure, &diagnostics.panics, &[])
+                .is_some()
         };
         assert!(blamed("it answers: RecvError", start_timer));
         assert!(blamed("called `Result::unwrap()` on an `Err` value: Any { .. }", start_timer));

@@ -495,10 +495,3 @@ rules! {
     READS_SHARE_MESSAGES = performance("concurrent reads share the same messages", "median over all seeds")
         .owned_by(&["2e::reads_share"]).about(COMMITS);
 }
-
-// Released names that no check uses.
-pub const COMMITTED_ONLY_BY_MAJORITY: Rule = COMMITTED_BY_MAJORITY;
-pub const COMMITTED_ONCE_MAJORITY_HAS_IT: Rule = COMMITTED_BY_MAJORITY;
-#[deprecated = "use `COMMITTED_SOON`, which limits the commit latency"]
-pub const SENT_AT_ONCE: Rule =
-    liveness("a leader sends each new entry immediately", "Raft 5.3").about(REPLICATION);
