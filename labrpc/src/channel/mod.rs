@@ -42,6 +42,9 @@ pub use labrpc_macros::select_biased;
 pub use self::iter::{IntoIter, Iter, TryIter};
 use self::payload::Payload;
 use self::raw::{RawReceiver, RawSender};
+// The expansion of `select!` needs this.
+#[doc(hidden)]
+pub use self::select::source::Source;
 pub use self::select::{
     ReadyTimeoutError, Select, SelectTimeoutError, SelectedOperation, TryReadyError, TrySelectError,
 };

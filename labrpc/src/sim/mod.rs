@@ -27,7 +27,7 @@ use crate::units::nanos;
 
 pub use self::run::{Diagnostics, Report, run, run_with_limits};
 pub use self::seeding::is_std_seeded;
-pub use self::world::{NoResult, World, stall_next_thread};
+pub use self::world::{NoResult, World};
 
 /// The parts of a simulation.
 pub(crate) struct Sim {

@@ -251,6 +251,13 @@ impl World {
         self.sim().nodes.stall_here(nth, span);
     }
 
+    /// Like [`World::stall_here`], for the next other thread of this node to perform an operation, such as one to which
+    /// the running thread passes a reply. If none does so within a millisecond, nothing stalls.
+    #[doc(hidden)]
+    pub fn stall_next_thread(&self, nth: u32, span: Duration) {
+        self.sim().nodes.stall_next_thread(nth, span);
+    }
+
     /// Calls `hook` whenever a thread has released a lock, with its node and the line that took the lock. If `hook`
     /// returns a duration, the thread stalls for that long. It replaces any earlier hook, and must not use simulated
     /// locks or channels.
@@ -446,10 +453,4 @@ pub enum NoResult {
     Down,
     /// The timeout expired first.
     TimedOut,
-}
-
-/// Like [`World::stall_here`], for the next other thread of this node to perform an operation, such as one to which the
-/// running thread passes a reply. If none does so within a millisecond, nothing stalls.
-pub fn stall_next_thread(world: &World, nth: u32, span: Duration) {
-    world.sim().nodes.stall_next_thread(nth, span);
 }

@@ -302,7 +302,7 @@ fn only_a_thread_that_runs_at_once_gets_the_stall_for_the_next_one() {
             thread::sleep(ms(10));
             let inside = world.clone();
             world.spawn_on(node, "sender", move || {
-                labrpc::internal::stall_next_thread(&inside, 1, ms(2_000));
+                inside.stall_next_thread(1, ms(2_000));
                 thread::sleep(ms(pause));
                 sender.send(()).unwrap();
             });

@@ -7,7 +7,7 @@ pub mod code;
 
 use clap::Args;
 use lab::Error;
-use lab::commands::{self, TestArguments, TestOptions};
+use lab::commands::{self, TestArguments};
 use lab::kit::{Code, Kit};
 use labgrading::Catalog;
 
@@ -51,21 +51,7 @@ pub fn status(catalog: &Catalog) -> Result<u8, Error> {
 ///
 /// If the tests cannot be selected, built or run. A failing test is not an error.
 pub fn test(catalog: &Catalog, arguments: &TestArguments, which: &WhichCode) -> Result<u8, Error> {
-    test_with(catalog, arguments, &TestOptions::default(), which)
-}
-
-/// Like [`test()`], with further options.
-///
-/// # Errors
-///
-/// As for [`test()`].
-pub fn test_with(
-    catalog: &Catalog,
-    arguments: &TestArguments,
-    options: &TestOptions,
-    which: &WhichCode,
-) -> Result<u8, Error> {
     let (kit, code) = (Kit::find()?, which.code());
     let tests = code::select(catalog, code, &arguments.names)?;
-    commands::test_with(catalog, &kit, arguments, options, &tests, code)
+    commands::test(catalog, &kit, arguments, &tests, code)
 }

@@ -6,18 +6,18 @@
 use std::env;
 use std::process::{Command, ExitCode};
 
-use clap::{ArgMatches, Args, FromArgMatches};
+use clap::{ArgMatches, Args, CommandFactory, FromArgMatches};
 use lab::build::on_demand;
-use lab::commands;
+use lab::commands::{self, Arguments};
 use lab::kit::Kit;
 use lab::{Error, os, students};
 use lablauncher::WhichCode;
 
 fn main() -> ExitCode {
-    if let Some(result) = lab::internal::relaunch(&["run", "--package", "lablauncher"]).transpose() {
+    if let Some(result) = lab::build::relaunch(&["run", "--package", "lablauncher"]).transpose() {
         return commands::exit_code(result);
     }
-    let command = commands::command_line().mut_subcommand("test", WhichCode::augment_args);
+    let command = Arguments::command().mut_subcommand("test", WhichCode::augment_args);
     commands::exit_code(match command.try_get_matches() {
         // These two accept any trailing arguments, so a staff option would go unnoticed.
         Ok(matches) if !matches!(matches.subcommand_name(), Some("cluster" | "torture")) => run(&matches),
@@ -30,8 +30,8 @@ fn run(matches: &ArgMatches) -> Result<u8, Error> {
     let catalog = students::catalog()?;
     match matches.subcommand() {
         None => lablauncher::status(catalog),
-        Some(("test", test)) => lablauncher::test_with(catalog, &parsed(test), &parsed(test), &parsed(test)),
-        Some(_) => commands::dispatch(catalog, matches),
+        Some(("test", test)) => lablauncher::test(catalog, &parsed(test), &parsed(test)),
+        Some(_) => commands::dispatch(catalog, Some(&parsed(matches))),
     }
 }
 

@@ -5,10 +5,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use lab::Error;
-use lab::internal::rename;
 use lab::kit::executables;
 use lab::os::nonce;
 use lab::terminal::interrupt;
+use laboutput::rename;
 
 use crate::Files;
 

@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    lab::commands::exit_code(labstaff::internal::main())
+    lab::commands::exit_code(labstaff::commands::main())
 }

@@ -4,7 +4,7 @@ use std::io::Write;
 use std::path::Path;
 
 use lab::Error;
-use lab::internal::{ask_to_continue, can_ask};
+use lab::terminal::question::{ask_to_continue, can_ask};
 use lab::terminal::wrapped;
 
 /// The number of names to list when space is limited.

@@ -7,7 +7,7 @@ use lab::kit::pristine::{self, ORIGINAL};
 use lab::kit::{Kit, answers};
 use lab::terminal::{STRONG, painted, put};
 use lab::{Error, commands};
-use laboutput::internal::quoted;
+use laboutput::quoted;
 use labrelease::{Files, note_on_answers};
 
 /// The files of the student kit, with their paths.

@@ -7,7 +7,7 @@ use std::io;
 use std::path::Path;
 
 use labgrading::{CatalogError, UnknownName};
-use laboutput::internal::shown;
+use laboutput::shown;
 
 use crate::exit;
 use crate::lint::{self, Finding};

@@ -38,25 +38,3 @@ pub mod terminal;
 use windows_sys as _;
 
 pub use self::error::Error;
-
-/// For the kit's own crates. Any release may change these items.
-#[doc(hidden)]
-pub mod internal {
-    pub use laboutput::internal::rename;
-
-    pub use crate::build::launch::relaunch;
-    pub use crate::build::recovery::wait_for_lock;
-    pub use crate::kit::tasks::{due_task, owning_task, task_order};
-    pub use crate::terminal::question::{ask_to_continue, can_ask};
-
-    /// The same kit, for building code that the user has not written.
-    pub fn for_submissions(mut kit: crate::kit::Kit) -> crate::kit::Kit {
-        kit.has_submissions = true;
-        kit
-    }
-
-    /// False if the test's process died, or never ran.
-    pub fn has_verdict(grade: &crate::run::grade::Grade) -> bool {
-        !grade.run.has_died && !grade.run.is_skipped
-    }
-}

@@ -9,10 +9,10 @@ fn main() -> ExitCode {
 }
 
 fn run() -> Result<u8, Error> {
-    if let Some(code) = lab::internal::relaunch(&["run", "--package", "lab"])? {
+    if let Some(code) = lab::build::relaunch(&["run", "--package", "lab"])? {
         return Ok(code);
     }
-    let matches = commands::read_command_line()?;
+    let arguments = commands::read_command_line()?;
     commands::watch_for_interrupts()?;
-    commands::dispatch(students::catalog()?, &matches)
+    commands::dispatch(students::catalog()?, arguments.command.as_ref())
 }

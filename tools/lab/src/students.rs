@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use labgrading::internal::FullCatalog;
+use labgrading::FullCatalog;
 use labgrading::{Catalog, CatalogError, Lab, Owner};
 
 /// The kit's catalogue, which is parsed once.
@@ -17,7 +17,7 @@ pub fn catalog() -> Result<&'static Catalog, CatalogError> {
 static FULL: LazyLock<Result<FullCatalog, CatalogError>> = LazyLock::new(|| FullCatalog::read(CATALOG_TEXT));
 
 #[cfg(not(test))]
-const CATALOG_TEXT: &str = labgrading::internal::CATALOG_TEXT;
+const CATALOG_TEXT: &str = labgrading::CATALOG_TEXT;
 
 #[cfg(test)]
 const CATALOG_TEXT: &str = include_str!("../tests/sample-catalog.toml");

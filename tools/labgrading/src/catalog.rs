@@ -119,19 +119,19 @@ impl Test {
 }
 
 /// The catalogue that this crate was built with.
-pub const TEXT: &str = include_str!(concat!(env!("OUT_DIR"), "/catalog.toml"));
+pub const CATALOG_TEXT: &str = include_str!(concat!(env!("OUT_DIR"), "/catalog.toml"));
 
 impl Faults {
     /// The setting of each test that has one in the kit's catalogue, by ID. Empty if [`Catalog::load`] fails.
     pub fn load() -> BTreeMap<String, Faults> {
-        FullCatalog::read(TEXT).map(|full| full.faults).unwrap_or_default()
+        FullCatalog::read(CATALOG_TEXT).map(|full| full.faults).unwrap_or_default()
     }
 }
 
 impl Precautions {
     /// The setting of each test in the kit's catalogue, by ID. Empty if [`Catalog::load`] fails.
     pub fn load() -> BTreeMap<String, Precautions> {
-        FullCatalog::read(TEXT).map(|full| full.precautions).unwrap_or_default()
+        FullCatalog::read(CATALOG_TEXT).map(|full| full.precautions).unwrap_or_default()
     }
 }
 
@@ -142,7 +142,7 @@ impl Catalog {
     ///
     /// Returns the first error in the built-in file.
     pub fn load() -> Result<Catalog, CatalogError> {
-        Catalog::read(TEXT)
+        Catalog::read(CATALOG_TEXT)
     }
 
     /// Parses the text of a catalogue file.

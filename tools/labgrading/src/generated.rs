@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::{env, fs};
 
-use crate::catalog::{FullCatalog, TEXT};
+use crate::catalog::{CATALOG_TEXT, FullCatalog};
 use crate::{Catalog, Precautions, Requirement, Stage};
 
 /// Generates the `#[test]` functions of a package with graded tests; call it from the build script. A stage's file
@@ -21,7 +21,7 @@ use crate::{Catalog, Precautions, Requirement, Stage};
 ///
 /// If called outside a build script.
 pub fn write_tests() {
-    let FullCatalog { catalog, precautions, .. } = match FullCatalog::read(TEXT) {
+    let FullCatalog { catalog, precautions, .. } = match FullCatalog::read(CATALOG_TEXT) {
         Ok(full) => full,
         Err(mistake) => {
             println!("cargo::error={mistake}");

@@ -24,7 +24,7 @@ pub struct Hints {
 }
 
 /// The text of `handouts/hints.toml` when this crate was compiled.
-pub const TEXT: &str = include_str!(concat!(env!("OUT_DIR"), "/hints.toml"));
+pub const HINTS_TEXT: &str = include_str!(concat!(env!("OUT_DIR"), "/hints.toml"));
 
 impl Hints {
     /// The kit's hints.
@@ -33,7 +33,7 @@ impl Hints {
     ///
     /// Returns a description of the first error in the built-in file.
     pub fn load() -> Result<Hints, String> {
-        Hints::read(TEXT).map_err(|error| format!("handouts/hints.toml: {error}"))
+        Hints::read(HINTS_TEXT).map_err(|error| format!("handouts/hints.toml: {error}"))
     }
 
     /// Parses the text of a hints file, in any language.

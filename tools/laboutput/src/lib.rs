@@ -13,13 +13,7 @@ mod signature;
 
 pub use self::error::Error;
 pub use self::file::{back_up, resolved, write, write_atomically};
-pub use self::folder::Folder;
+pub use self::folder::{Folder, export_list, import_list};
+pub use self::paths::{quoted, quoted_word, shown};
+pub use self::rename::rename;
 pub use self::signature::Kind;
-
-/// For the kit's own crates. Any release may change these items.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::folder::{export_list, import_list};
-    pub use crate::paths::{quoted, quoted_word, shown};
-    pub use crate::rename::rename;
-}

@@ -9,7 +9,7 @@ use clap::{Parser, Subcommand};
 use labgrading::text::decode;
 use labgrading::{Class, early_exit};
 use laboutput::Kind;
-use laboutput::internal::quoted;
+use laboutput::quoted;
 use labrpc::Recording;
 use labscenario::{
     Action, BYTES_MAX, ClockReading, Conclusion, Ending, Execution, Outcome, Runner, Scenario, Search, Skip,

@@ -81,10 +81,5 @@ pub use self::trace::{Linearization, Trace, Writer};
 pub use self::file::{Diagnosis, Path, steps as stored_steps};
 #[doc(hidden)]
 pub use self::log_commands::has_marks;
-
-/// For the kit's own crates. Any release may change these items.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::trace::note_end_of_fault;
-    pub use crate::unwatched::{FULL_TRACE, choose_gap, note_gap};
-}
+pub use self::trace::note_end_of_fault;
+pub use self::unwatched::{FULL_TRACE, choose_gap, note_gap};

@@ -124,7 +124,7 @@ impl WorkTree {
             let draft = folder.with_extension("partial");
             copy_with_times(self.copy.root(), &draft.join("work"))?;
             copy_with_times(self.copy.target(), &draft.join("target"))?;
-            lab::internal::rename(&draft, &folder).map_err(|error| Error::file("create", &folder, &error))?;
+            laboutput::rename(&draft, &folder).map_err(|error| Error::file("create", &folder, &error))?;
         }
         let copy = Kit::at(folder.join("work"), folder.join("target"));
         Ok(WorkTree { original: self.original.clone(), copy, _lock: None })

@@ -94,7 +94,7 @@ fn copy_build(from: &Path, to: &Path, select: impl Fn(&str) -> Option<Changed>) 
     let draft = scratch.join("target");
     let copied = create_with_cargo(&scratch, &draft)
         .and_then(|()| copy_packages(&built, &draft.join("debug"), select))
-        .and_then(|()| lab::internal::rename(&draft, to));
+        .and_then(|()| laboutput::rename(&draft, to));
     copied.and(fs::remove_dir_all(scratch))
 }
 

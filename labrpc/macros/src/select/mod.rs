@@ -47,7 +47,7 @@ pub(crate) fn expand(input: TokenStream, is_biased: bool) -> TokenStream {
         let place = hidden.located_at(channel.span());
         let (clone, method) = match head.kind {
             Kind::Send => (quote_spanned!(place=> ::labrpc::channel::Sender::clone), quote!(send)),
-            _ => (quote_spanned!(place=> ::labrpc::internal::Source::receiver), quote!(recv)),
+            _ => (quote_spanned!(place=> ::labrpc::channel::Source::receiver), quote!(recv)),
         };
         clones.push(quote_spanned! {place=>
             let #end = match &(#channel) { channel => #clone(channel) };

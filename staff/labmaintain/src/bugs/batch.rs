@@ -8,7 +8,7 @@ use lab::kit::Kit;
 use lab::terminal::progress::Progress;
 use lab::terminal::{BAD, GOOD, painted, put};
 use labgrading::Catalog;
-use labstaff::internal::say;
+use labstaff::stderr::say;
 use labworktree::{Overlay, WorkTree};
 
 use super::bundle::{self, Bundle, Member};

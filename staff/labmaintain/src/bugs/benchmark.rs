@@ -9,7 +9,7 @@ use lab::os::disk;
 use lab::run::runner;
 use lab::terminal::put;
 use labgrading::{SeedRange, Usage};
-use labstaff::internal::say;
+use labstaff::stderr::say;
 use labtrace::report::{Layout, SectionKind};
 
 use super::builder::Builder;

@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use lab::Error;
 use lab::kit::Kit;
 use labgrading::{Catalog, Class};
-use labstaff::internal::{BUGS, entries, name_of};
+use labstaff::folder::{BUGS, entries, name_of};
 use labworktree::Overlay;
 
 use super::builder::Builder;

@@ -10,7 +10,7 @@ use lab::students::labs;
 use labgrading::Lab;
 use lablauncher::code::reference_of;
 use labrelease::student_kit::ANSWERS;
-use labstaff::internal::{BUGS, VARIANTS};
+use labstaff::folder::{BUGS, VARIANTS};
 use labworktree::Overlay;
 
 use super::patch::{Patch, Sources, read_sources};

@@ -95,7 +95,7 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use labstaff::internal::Shard;
+    use labstaff::class::Shard;
 
     #[test]
     fn every_patch_of_the_kit_applies() {

@@ -5,7 +5,8 @@ use std::path::Path;
 use lab::Error;
 use lab::kit::Kit;
 use labgrading::Catalog;
-use labstaff::internal::{Shard, name_of};
+use labstaff::class::Shard;
+use labstaff::folder::name_of;
 use labworktree::Overlay;
 
 use super::collection::{Bug, Collection, Malformed};

@@ -11,7 +11,7 @@ use lab::kit::{Code, Kit};
 use lab::run::scenario::Runner;
 use labgrading::{Catalog, Test};
 use lablauncher::code::{REFERENCE, SOLUTION, uses_file};
-use labstaff::internal::{Implementation, Source};
+use labstaff::commands::{Implementation, Source};
 use labworktree::{Overlay, WorkTree};
 
 use super::builder::Builder;

@@ -6,7 +6,7 @@ use std::fs;
 use lab::Error;
 use lab::kit::Kit;
 use lab::os::disk;
-use labstaff::internal::say;
+use labstaff::stderr::say;
 
 use super::collection::Bug;
 use super::detection::Detection;

@@ -27,7 +27,7 @@ use labgrading::{
 };
 use lablauncher::code::{is_optional_lab, uses_file};
 use labrelease::student_kit::ANSWERS;
-use labstaff::internal::{VARIANTS, entries, name_of};
+use labstaff::folder::{VARIANTS, entries, name_of};
 use labworktree::Overlay;
 
 use super::builder::Builder;

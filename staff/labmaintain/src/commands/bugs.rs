@@ -9,7 +9,7 @@ use lab::commands::parse_count;
 use lab::kit::Kit;
 use lab::os::output::check_folder;
 use labgrading::Catalog;
-use labstaff::internal::Shard;
+use labstaff::class::Shard;
 
 use crate::bugs::{self, Habit, Options, Selection};
 use crate::mutants;

@@ -12,7 +12,7 @@ use lab::commands::{watch_for_interrupts, with_grouped_help};
 use lab::exit::{FAILED, PASSED};
 use lab::kit::Kit;
 use lab::{Error, students};
-use labstaff::internal::{self as staff, Invocation, STAFF_GROUPS};
+use labstaff::commands::{self as staff, Invocation, STAFF_GROUPS};
 
 use self::bugs::BugsArguments;
 use self::coverage::CoverageArguments;

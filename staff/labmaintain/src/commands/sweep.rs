@@ -15,8 +15,8 @@ use lab::run::runner;
 use labgrading::{Catalog, Class, SeedRange, Test};
 use lablauncher::{WhichCode, code};
 use laboutput::Folder;
-use labstaff::internal::Shard;
-use labstaff::internal::sweep_results::{Failed, Part, tell};
+use labstaff::class::Shard;
+use labstaff::commands::sweep_results::{Failed, Part, tell};
 use labworktree::read_kit;
 
 use crate::bugs;

@@ -16,7 +16,7 @@ use lab::terminal::put;
 use labgrading::{Catalog, Class, Lab, SeedRange, Test};
 use lablauncher::code::{SOLUTION, is_optional_lab, reference_of, uses_file};
 use labquiz::mutation::{Kind, Mutant, VARIABLE};
-use labstaff::internal::Shard;
+use labstaff::class::Shard;
 use labworktree::WorkTree;
 
 use super::reference::mutate;

@@ -30,7 +30,6 @@ pub(super) fn remove(root: &Path, files: &mut Files, originals: &Files, findings
             // A course may have deleted the reference solution.
             None if text.contains("../staff/") => {}
             None => {
-                findings.unresolved.push(format!("{path}:{line}: {text}"));
                 findings.unresolved_code.push(HiddenCode { path, line, text });
             }
             Some(source) if used.insert(source.clone()) => {
@@ -54,7 +53,6 @@ pub(super) fn remove(root: &Path, files: &mut Files, originals: &Files, findings
     }
     files.retain(|path, _| !hidden.contains(path));
     findings.hidden = Vec::from_iter(hidden);
-    findings.unresolved.sort();
 }
 
 /// True if `text` contains `name`, other than as a part of a longer name. On macOS and Windows, the case may differ.
@@ -153,7 +151,7 @@ mod tests {
         ] {
             let found = hiding(code);
             assert_eq!(found.hidden.join(" ").replace("tests/", ""), expected, "{code}");
-            assert_eq!(found.unresolved, [""; 0], "{code}");
+            assert!(found.unresolved_code.is_empty(), "{code}");
         }
     }
 
@@ -166,7 +164,8 @@ mod tests {
             "macro_rules! load { ($name:ident) => { mod $name; } }",
             "mod exam; fn f() {)",
         ] {
-            let found = hiding(code).unresolved;
+            let locate = |code: &HiddenCode| format!("{}:{}: {}", code.path, code.line, code.text);
+            let found: Vec<String> = hiding(code).unresolved_code.iter().map(locate).collect();
             assert!(
                 matches!(&found[..], [one] if one.starts_with("tests/a/main.rs:3: ")),
                 "{code}: {found:?}"

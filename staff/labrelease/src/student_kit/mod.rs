@@ -6,8 +6,6 @@
 mod dangling;
 mod harness_library;
 mod hidden_modules;
-#[doc(hidden)]
-pub mod internal;
 mod leaks;
 mod lockfile;
 mod manifest;
@@ -28,10 +26,10 @@ use std::path::Path;
 use toml_edit::{Array, Value};
 
 use self::manifest::ROOT;
-pub use self::originals::{COURSE_FILES, Files, for_students};
+pub use self::originals::{COURSE_FILES, Files, HIDDEN, for_students};
 use self::originals::{convert, read};
 pub use self::requested::{ALLOWED, Requested, checksum};
-pub use self::untracked::Untracked;
+pub use self::untracked::{HiddenCode, Untracked};
 
 /// The parts of a student kit other than its workspace members.
 const PARTS: [&str; 10] = [

@@ -71,7 +71,7 @@ impl Requested {
     }
 
     /// True if an entry names `path`, a folder that contains it, or a file in that archive.
-    pub(super) fn names(&self, path: &str) -> bool {
+    pub fn names(&self, path: &str) -> bool {
         let mut entries =
             self.paths.iter().chain(&self.published).chain(self.reviewed.iter().map(|(file, _)| file));
         entries.any(|entry| is_within(path, entry) || is_within(entry, path))

@@ -24,11 +24,12 @@ pub struct Untracked {
     pub committed_backups: Vec<String>,
     /// The files, tracked or not, that are left out because only omitted code uses them.
     pub hidden: Vec<String>,
-    /// The modules and includes in omitted code whose files were not found, each after its location.
-    pub unresolved: Vec<String>,
-    pub(super) unresolved_code: Vec<HiddenCode>,
-    pub(super) dangling_code: Vec<String>,
-    pub(super) marked_regions: Vec<(String, usize)>,
+    /// The modules and includes in omitted code whose files were not found.
+    pub unresolved_code: Vec<HiddenCode>,
+    /// The released lines that need hidden code, each after its file's path.
+    pub dangling_code: Vec<String>,
+    /// Each file that has marked regions, with their number.
+    pub marked_regions: Vec<(String, usize)>,
 }
 
 /// A piece of code that students do not get.

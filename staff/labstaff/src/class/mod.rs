@@ -20,3 +20,7 @@ pub(crate) mod scores;
 #[cfg(test)]
 pub(crate) mod tests;
 pub(crate) mod verdicts;
+
+pub use self::results_folder::plan::Shard;
+pub use self::verdicts::hidden_tests::{released_catalog, released_text};
+pub use self::verdicts::reference::as_students;

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use clap::error::ErrorKind;
-use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
-use lab::commands::{ClusterArguments, QuizArguments, TestArguments, TestOptions, command_line};
+use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Subcommand};
+use lab::commands::{Arguments, ClusterArguments, Command, QuizArguments, TestArguments};
 use lablauncher::WhichCode;
 
 use super::runs::RunCommand;
@@ -33,10 +33,10 @@ pub struct Invocation(pub(super) Request);
 /// The command to run.
 pub(super) enum Request {
     /// A command that is also available in student kits.
-    Students(ArgMatches),
+    Students(Command),
     /// No subcommand: show the student's progress.
     Status,
-    Test(TestArguments, TestOptions, WhichCode),
+    Test(TestArguments, WhichCode),
     Run(RunCommand, WhichRun),
     /// `quiz --sheets`, with that option's path.
     Sheets(PathBuf, QuizArguments, SheetArguments),
@@ -49,9 +49,9 @@ impl Invocation {
         let Some((name, own)) = matches.subcommand() else { return Ok(Invocation(Request::Status)) };
         let run = |command| parsed(own).map(|which| Request::Run(command, which));
         Ok(Invocation(match name {
-            "test" => Request::Test(parsed(own)?, parsed(own)?, parsed(own)?),
+            "test" => Request::Test(parsed(own)?, parsed(own)?),
             "replay" => run(RunCommand::Replay(parsed(own)?))?,
-            "trace" => run(RunCommand::Trace(parsed(own)?, parsed(own)?))?,
+            "trace" => run(RunCommand::Trace(parsed(own)?))?,
             "view" => run(RunCommand::View(parsed(own)?))?,
             "draw" => run(RunCommand::Draw(parsed(own)?))?,
             "play" => run(RunCommand::Play(parsed(own)?))?,
@@ -62,11 +62,11 @@ impl Invocation {
                 let arguments: SheetArguments = parsed(own)?;
                 match arguments.sheets.clone() {
                     Some(path) => Request::Sheets(path, parsed(own)?, arguments),
-                    None => Request::Students(matches.clone()),
+                    None => Request::Students(parsed(matches)?),
                 }
             }
             _ if StaffCommand::has_subcommand(name) => Request::Staff(parsed(matches)?),
-            _ => Request::Students(matches.clone()),
+            _ => Request::Students(parsed(matches)?),
         }))
     }
 
@@ -95,24 +95,26 @@ fn real_cluster(command: &'static str, matches: &ArgMatches) -> Result<RunComman
 /// The student kit's command line, extended with staff-only commands and options.
 pub fn definition() -> clap::Command {
     let maintenance = MAINTENANCE.map(|(name, about)| clap::Command::new(name).about(about));
-    StaffCommand::augment_subcommands(command_line()).subcommands(maintenance).mut_subcommands(|command| {
-        match command.get_name() {
-            "test" => WhichCode::augment_args(command),
-            "quiz" => SheetArguments::augment_args(command),
-            "replay" | "trace" | "view" | "draw" | "play" => WhichRun::augment_args(command),
-            // A real cluster does not run lab 4, and has no sandbox for a submission.
-            "cluster" | "torture" => WhichRun::augment_args(command)
-                .mut_arg("kv", |option| option.hide(true))
-                .mut_arg("submission", |option| option.hide(true)),
-            // Scenarios run only labs 2 and 3, and have no sandbox either.
-            "search" => ["raft", "kv", "submission"]
-                .into_iter()
-                .fold(WhichRun::augment_args(command), |command, name| {
-                    command.mut_arg(name, |option| option.hide(true))
-                }),
-            _ => command,
-        }
-    })
+    StaffCommand::augment_subcommands(Arguments::command()).subcommands(maintenance).mut_subcommands(
+        |command| {
+            match command.get_name() {
+                "test" => WhichCode::augment_args(command),
+                "quiz" => SheetArguments::augment_args(command),
+                "replay" | "trace" | "view" | "draw" | "play" => WhichRun::augment_args(command),
+                // A real cluster does not run lab 4, and has no sandbox for a submission.
+                "cluster" | "torture" => WhichRun::augment_args(command)
+                    .mut_arg("kv", |option| option.hide(true))
+                    .mut_arg("submission", |option| option.hide(true)),
+                // Scenarios run only labs 2 and 3, and have no sandbox either.
+                "search" => ["raft", "kv", "submission"]
+                    .into_iter()
+                    .fold(WhichRun::augment_args(command), |command, name| {
+                        command.mut_arg(name, |option| option.hide(true))
+                    }),
+                _ => command,
+            }
+        },
+    )
 }
 
 #[derive(Debug, Subcommand)]

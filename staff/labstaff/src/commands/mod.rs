@@ -16,8 +16,11 @@ use lab::kit::Kit;
 use lab::{Error, os, students};
 use labgrading::Catalog;
 
-use self::args::{Invocation, MAINTENANCE, Request, StaffCommand, definition};
-use self::groups::STAFF_GROUPS;
+pub use self::args::{Invocation, definition};
+use self::args::{MAINTENANCE, Request, StaffCommand};
+pub use self::groups::STAFF_GROUPS;
+pub use self::runs::{RunCommand, Source};
+pub use self::which_run::Implementation;
 use crate::class::commands::collect::{self, CollectArguments};
 use crate::class::commands::{grade, interview, similar};
 use crate::class::exports;
@@ -52,11 +55,9 @@ fn run_labmaintain() -> Result<u8, Error> {
 pub fn dispatch(asked: &Invocation) -> Result<u8, Error> {
     let catalog = students::catalog()?;
     match &asked.0 {
-        Request::Students(matches) => commands::dispatch(catalog, matches),
+        Request::Students(command) => commands::dispatch(catalog, Some(command)),
         Request::Status => lablauncher::status(catalog),
-        Request::Test(arguments, options, which) => {
-            lablauncher::test_with(catalog, arguments, options, which)
-        }
+        Request::Test(arguments, which) => lablauncher::test(catalog, arguments, which),
         Request::Run(command, which) => command.run(catalog, &Kit::find()?, which),
         Request::Sheets(path, quiz, arguments) => {
             interview::run(catalog, &Kit::find()?, path, quiz.stage.as_deref(), arguments).map(|()| PASSED)

@@ -5,7 +5,7 @@ use lab::build::Binaries;
 use lab::build::scenario::Subject;
 use lab::commands::{
     self, ClusterArguments, DrawArguments, PlayArguments, RunArguments, RunKind, SearchArguments,
-    TraceArguments, TraceFields, ViewArguments,
+    TraceArguments, ViewArguments,
 };
 use lab::kit::{Code, Kit};
 use lab::run::scenario::Runner;
@@ -41,7 +41,7 @@ pub trait Source {
 #[allow(missing_docs)]
 pub enum RunCommand {
     Replay(RunArguments),
-    Trace(TraceArguments, TraceFields),
+    Trace(TraceArguments),
     View(ViewArguments),
     Draw(DrawArguments),
     Play(PlayArguments),
@@ -61,14 +61,14 @@ impl RunCommand {
         };
         match self {
             RunCommand::Replay(arguments) => commands::replay(catalog, kit, arguments, build),
-            RunCommand::Trace(arguments, fields) => {
-                commands::trace_with(catalog, kit, arguments, fields, build, runner_for(&arguments.run.run)?)
+            RunCommand::Trace(arguments) => {
+                commands::trace(catalog, kit, arguments, build, runner_for(&arguments.run.run)?)
             }
             RunCommand::View(arguments) => {
-                commands::view_with(catalog, kit, arguments, build, runner_for(&arguments.run.run)?)
+                commands::view(catalog, kit, arguments, build, runner_for(&arguments.run.run)?)
             }
             RunCommand::Draw(arguments) => {
-                commands::draw_with(catalog, kit, arguments, build, runner_for(&arguments.run.run)?)
+                commands::draw(catalog, kit, arguments, build, runner_for(&arguments.run.run)?)
             }
             RunCommand::Play(arguments) => play(catalog, kit, arguments, source),
             RunCommand::Search(arguments) => {
@@ -82,7 +82,7 @@ impl RunCommand {
 /// Opens a run, with the files of its `source`.
 fn play(catalog: &Catalog, kit: &Kit, arguments: &PlayArguments, source: &dyn Source) -> Result<u8, Error> {
     if !source.is_overlaid() && source.code() == Code::STUDENT {
-        return commands::play(kit, arguments, None);
+        return commands::play(kit, arguments, None, None, &[]);
     }
     let kind = arguments.kind()?;
     let runner =
@@ -90,5 +90,5 @@ fn play(catalog: &Catalog, kit: &Kit, arguments: &PlayArguments, source: &dyn So
     let root =
         if source.is_overlaid() && kind != RunKind::Trace { WorkTree::root(kit) } else { kit.root().into() };
     let build = |kit: &Kit, test: &Test| source.build_test(catalog, kit, test);
-    commands::play_with(kit, arguments, Some(&build), runner, &[root, REFERENCE.into()])
+    commands::play(kit, arguments, Some(&build), runner, &[root, REFERENCE.into()])
 }

@@ -1,6 +1,6 @@
 //! Stops a release in which hidden code has an unknown file, or released code needs hidden code.
 
-use labrelease::student_kit::internal::{HiddenCode, dangling_code, unresolved_code};
+use labrelease::student_kit::HiddenCode;
 use labrelease::student_kit::{ALLOWED, Requested, Untracked, checksum};
 
 use super::course::list;
@@ -11,7 +11,7 @@ const REMARK: &str = "unknown file";
 pub(super) fn check_dangling(found: &Untracked) -> Result<(), String> {
     let lines = list(
         "the students' kit would not compile, because these lines\nneed hidden code:",
-        dangling_code(found),
+        &found.dangling_code,
     );
     if lines.is_empty() {
         return Ok(());
@@ -30,7 +30,7 @@ pub(super) fn check_unresolved(
 ) -> Result<String, String> {
     let mut doubts = Vec::new();
     let mut entries = Vec::new();
-    for HiddenCode { path, line, text } in unresolved_code(found) {
+    for HiddenCode { path, line, text } in &found.unresolved_code {
         // With the remark in the checksum, an exception to this guard is none to another.
         let checksum = checksum(format!("{REMARK}{text}").as_bytes());
         if !requested.has_reviewed(path, checksum) {

@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 use lab::Error;
 use labgrading::Catalog;
 use labrelease::Files;
-use labrelease::student_kit::internal::{HIDDEN, is_published, marked_regions};
+use labrelease::student_kit::HIDDEN;
 use labrelease::student_kit::{ALLOWED, COURSE_FILES, Requested, Untracked};
 use labworktree::{below, readable};
 
@@ -41,7 +41,7 @@ pub(super) fn hidden_by(
     if let Some(test) = test_functions::hidden(staffs, released).first() {
         return Ok(Some(test.id.clone()));
     }
-    for (path, regions) in marked_regions(found) {
+    for (path, regions) in &found.marked_regions {
         let is_test =
             staffs.stages.iter().any(|stage| Path::new(path).starts_with(test_functions::folder_of(stage)));
         // Raftlab itself has marked some regions.
@@ -65,7 +65,7 @@ pub(super) fn ignored(found: &Untracked, ignored: &[String], requested: &Request
     let mut paths = Vec::new();
     for path in &found.included {
         let is_ignored = ignored.iter().any(|entry| Path::new(path).starts_with(entry));
-        if is_ignored && !is_released_by_raftlab(path) && !is_published(requested, path) {
+        if is_ignored && !is_released_by_raftlab(path) && !requested.names(path) {
             paths.push(path.clone());
         }
     }
@@ -78,7 +78,7 @@ pub(super) fn check(files: &Files, requested: &Requested, hidden: &str) -> Resul
     for path in files.keys() {
         if !is_released_by_raftlab(path)
             && !Path::new(path).starts_with(COURSE_FILES)
-            && !is_published(requested, path)
+            && !requested.names(path)
         {
             lines += &format!("\n  publish {path}");
         }

@@ -24,7 +24,7 @@ use lab::os::output::Output;
 use lab::students::{is_graded, up_to_lab};
 use lab::terminal::progress::Progress;
 use lab::{Error, terminal};
-use labgrading::internal::FullCatalog;
+use labgrading::FullCatalog;
 use labgrading::{Catalog, Lab};
 use lablauncher::code::SOLUTION;
 use labrelease::student_kit::{self, CATALOG, COURSE_FILES, Requested, version};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use lab::kit::prerequisites::standard_stages;
-use labgrading::internal::FullCatalog;
+use labgrading::FullCatalog;
 
 /// One warning for each stage that students must write, but that is optional or missing. `given` has the IDs of the labs
 /// that come finished.
@@ -40,7 +40,7 @@ mod tests {
 
     #[test]
     fn a_stage_that_is_left_out_but_needed_is_named() {
-        let mut full = FullCatalog::read(labgrading::internal::CATALOG_TEXT).unwrap();
+        let mut full = FullCatalog::read(labgrading::CATALOG_TEXT).unwrap();
         let mut require = |required: &str| {
             for stage in &mut full.catalog.stages {
                 stage.is_further = !required.contains(&stage.id);

@@ -5,7 +5,7 @@ use std::path::Path;
 use lab::Error;
 use lab::students::{is_of_module, labs, modules};
 use labgrading::find_todos;
-use laboutput::internal::quoted;
+use laboutput::quoted;
 use labrelease::Files;
 
 use crate::stderr;

@@ -8,7 +8,7 @@ use labrpc::{
     Effect, HeldMessage, InFlight, Kinds, Leg, LinkRule, LinkRuleId, Links, Moment, NodeId, Stalls, World,
     unreliable,
 };
-use labtrace::internal::note_end_of_fault;
+use labtrace::note_end_of_fault;
 
 use crate::context::Context;
 use crate::fact::Fact;

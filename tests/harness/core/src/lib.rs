@@ -69,9 +69,3 @@ pub use self::system::SystemUnderTest;
 pub use self::task::Task;
 pub use self::violation::{Details, Timeline, Violation, blocking_line};
 pub use self::workload::{Driver, Generator, Load, Operation, OperationKind, Workload};
-
-/// For the kit's own crates. Any release may change these items.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::nemesis::targeted_stalls::with_next_threads;
-}

@@ -24,19 +24,10 @@ pub use self::cluster::{Client, KvCluster, Pending, Use};
 pub use self::generators::{ClientLoad, ClientProfile};
 pub use self::history::{History, Invocation};
 pub use self::lock::{Doing, Interruption, LEASE, Program, Programs, Refused, Turn};
-#[doc(hidden)]
-pub use self::script::Register;
 pub use self::script::{
     Answer, ClientScript, RequestCase, Sent, ServiceScript, Tried, append_of, get_of, put_of, swap_of,
 };
+#[doc(hidden)]
+pub use self::script::{Register, model};
 pub use self::service::{KV_SERVICE, MakeService, Service, ServiceChecks, SnapshotHistory};
 pub use self::values::{has_value, shows_values};
-
-/// For the kit's own crates. It may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::script::model::{
-        FIRST_GROUP, Group, KvWorkload, Model, SequentialClient, Store, Workload, draw_write, limit_for,
-        run_service_model,
-    };
-}

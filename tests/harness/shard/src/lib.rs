@@ -38,12 +38,6 @@ mod progress;
 mod transactions;
 mod workload;
 
-/// For the kit's own crates. It may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::model::ShardWorkload;
-}
-
 use std::any::Any;
 use std::cell::{Cell, RefCell, RefMut};
 use std::collections::{BTreeMap, BTreeSet};
@@ -71,6 +65,8 @@ pub use self::clients::Client;
 pub use self::controllers::Controller;
 use self::fake_servers::FakeServers;
 use self::lines_in_flight::LinesInFlight;
+#[doc(hidden)]
+pub use self::model::ShardWorkload;
 pub use self::races::{check_very_large_value, enumerate_races};
 pub use self::retries::{LONG_OUTAGE_MS, Retried};
 pub use self::script::{GroupScript, append_to, put_to};

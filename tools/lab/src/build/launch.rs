@@ -12,8 +12,8 @@ use std::process::Command;
 use std::{env, fs};
 
 use labgrading::bytes_hash;
-use labgrading::internal::{CATALOG_TEXT, HINTS_TEXT};
 use labgrading::text::decode;
+use labgrading::{CATALOG_TEXT, HINTS_TEXT};
 use serde::Deserialize;
 
 use super::recovery;

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use super::answer::{self, AnswerArguments};
 use super::cluster::{self, ClusterArguments};
@@ -14,8 +14,8 @@ use super::play::{self, PlayArguments};
 use super::quiz::{self, QuizArguments};
 use super::search::{self, SearchArguments};
 use super::select_run::RunArguments;
-use super::test::{TestArguments, TestOptions};
-use super::trace::{TraceArguments, TraceFields};
+use super::test::TestArguments;
+use super::trace::TraceArguments;
 use super::view::ViewArguments;
 use super::{check_history, experiment, torture};
 use crate::error::Error;
@@ -38,42 +38,15 @@ pub struct Arguments {
     pub command: Option<Command>,
 }
 
-impl Arguments {
-    /// Like [`read_command_line`], but accepts only the commands in [`Command`].
-    ///
-    /// # Errors
-    ///
-    /// As for [`read_command_line`].
-    pub fn read() -> Result<Arguments, Error> {
-        read(Arguments::command()).map(|matches| parsed(&matches))
-    }
-}
-
-/// The whole command line of a student kit.
-pub fn command_line() -> clap::Command {
-    AddedCommand::augment_subcommands(Arguments::command()).mut_subcommands(|command| {
-        // `augment_args` would also replace the command's description.
-        let added = match command.get_name() {
-            "test" => TestOptions::augment_args(clap::Command::default()),
-            "trace" => TraceFields::augment_args(clap::Command::default()),
-            _ => return command,
-        };
-        command.args(added.get_arguments())
-    })
-}
-
 /// Parses this process's arguments. If they are invalid or request help, clap prints a message and exits.
 ///
 /// # Errors
 ///
 /// If they name a command that is available only in the staff kit.
-pub fn read_command_line() -> Result<ArgMatches, Error> {
-    read(command_line())
-}
-
-fn read(definition: clap::Command) -> Result<ArgMatches, Error> {
-    let matches = with_grouped_help(definition, &[]).try_get_matches();
-    matches.map_err(|error| staff_only(&error).unwrap_or_else(|| exit_with(&error)))
+pub fn read_command_line() -> Result<Arguments, Error> {
+    let matches = with_grouped_help(Arguments::command(), &[]).try_get_matches();
+    let arguments = matches.and_then(|matches| Arguments::from_arg_matches(&matches));
+    arguments.map_err(|error| staff_only(&error).unwrap_or_else(|| exit_with(&error)))
 }
 
 /// Prints the help, or a usage error, and exits.
@@ -82,10 +55,6 @@ fn exit_with(message: &clap::Error) -> ! {
     let _ = message.print();
     terminal::explain_exit(message.exit_code());
     std::process::exit(message.exit_code())
-}
-
-pub(super) fn parsed<T: FromArgMatches>(matches: &ArgMatches) -> T {
-    T::from_arg_matches(matches).unwrap_or_else(|error| error.exit())
 }
 
 /// Explains that a command is unavailable because this is a student kit.
@@ -100,25 +69,7 @@ fn staff_only(error: &clap::Error) -> Option<Error> {
     Some(Error::Usage(format!("`cargo lab {name}` is unavailable: this kit does not include {what}")))
 }
 
-// New commands go here, because `Command` is public and exhaustive. Clap would print a doc comment in place of the
-// program's description. Each command also needs a group in `groups.rs`.
-#[derive(Debug, Subcommand)]
-pub(super) enum AddedCommand {
-    /// Show a task's answer, or compare a stage with your code.
-    #[command(long_about = answer::HELP)]
-    Answer(AnswerArguments),
-    /// Debug a test, a trace or a scenario in a browser.
-    #[command(long_about = play::HELP)]
-    Play(PlayArguments),
-    /// Predict what a small change to your own code would break.
-    #[command(long_about = quiz::HELP)]
-    Quiz(QuizArguments),
-    /// Search for a short run that breaks your Raft or service.
-    #[command(long_about = search::HELP)]
-    Search(SearchArguments),
-}
-
-/// The commands of `cargo lab`.
+/// The commands of `cargo lab`. Each also needs a group in `groups.rs`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Grade stages or tests; without a stage, all required stages.
@@ -210,4 +161,16 @@ pub enum Command {
         #[arg(long, hide = true)]
         write_list: bool,
     },
+    /// Show a task's answer, or compare a stage with your code.
+    #[command(long_about = answer::HELP)]
+    Answer(AnswerArguments),
+    /// Debug a test, a trace or a scenario in a browser.
+    #[command(long_about = play::HELP)]
+    Play(PlayArguments),
+    /// Predict what a small change to your own code would break.
+    #[command(long_about = quiz::HELP)]
+    Quiz(QuizArguments),
+    /// Search for a short run that breaks your Raft or service.
+    #[command(long_about = search::HELP)]
+    Search(SearchArguments),
 }

@@ -134,7 +134,7 @@ fn ignored_files(kit: &Kit) -> Vec<Diagnosis> {
     for path in git_files(&arguments).iter().filter(|path| students::is_graded(path)) {
         let text = format!(
             "Git ignores {path}, so your commits lack it\n      To find the rule: git check-ignore -v {}",
-            laboutput::internal::quoted(path.as_ref())
+            laboutput::quoted(path.as_ref())
         );
         findings.push(Diagnosis { is_ok: false, text });
     }

@@ -29,26 +29,12 @@ pub struct DrawArguments {
     pub out: PathBuf,
 }
 
-/// Draws part of a run as a static diagram.
+/// Draws part of a run as a static diagram. A scenario runs on `runner`, if given, instead of the student's code.
 ///
 /// # Errors
 ///
 /// If there is no such run, if `build` fails, or if the diagram cannot be written.
 pub fn draw(
-    catalog: &Catalog,
-    kit: &Kit,
-    arguments: &DrawArguments,
-    build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
-) -> Result<u8, Error> {
-    draw_with(catalog, kit, arguments, build, None)
-}
-
-/// Like [`draw()`], but a scenario runs on `runner`, if given, instead of the student's code.
-///
-/// # Errors
-///
-/// As for [`draw()`].
-pub fn draw_with(
     catalog: &Catalog,
     kit: &Kit,
     arguments: &DrawArguments,

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use clap::{Args, value_parser};
 use labgrading::Test;
-use labgrading::internal::parse_ranges;
+use labgrading::parse_ranges;
 
 use super::parse::parse_seed;
 use super::run_kind::RunKind;
@@ -95,25 +95,18 @@ impl PlayArguments {
     }
 }
 
-/// Opens or checks a run of the student's code. A scenario uses `runner` instead, if given.
+/// Builds a test with other code than the student's.
+type Build<'a> = &'a dyn Fn(&Kit, &Test) -> Result<Binaries, Error>;
+
+/// Opens or checks a run, by default of the student's code.
+///
+/// A scenario uses `runner` instead, if given. With `build`, a test is run only once, on its result. `sources` is then the
+/// root of the kit that has the code, followed by the folders in it that the page may show besides the labs.
 ///
 /// # Errors
 ///
 /// If there is no such run, or if a binary cannot be built or started. A failed check is not an error.
-pub fn play(kit: &Kit, arguments: &PlayArguments, runner: Option<Runner>) -> Result<u8, Error> {
-    play_with(kit, arguments, None, runner, &[])
-}
-
-/// Builds a test with other code than the student's.
-type Build<'a> = &'a dyn Fn(&Kit, &Test) -> Result<Binaries, Error>;
-
-/// Like [`play`], but a test is run only once, on the result of `build`. `sources` is then the root of the kit that
-/// has the code, followed by the folders in it that the page may show besides the labs.
-///
-/// # Errors
-///
-/// As for [`play`].
-pub fn play_with(
+pub fn play(
     kit: &Kit,
     arguments: &PlayArguments,
     build: Option<Build<'_>>,

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
-use labgrading::internal::parse_ranges;
+use labgrading::parse_ranges;
 use labgrading::{Catalog, RunRequest, SeedRange, Test};
 use labtrace::TraceFile;
 

@@ -39,17 +39,12 @@ pub struct TestArguments {
     /// Run only this seed.
     #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed, conflicts_with = "seeds")]
     pub seed: Option<u64>,
-    /// Print one JSON object instead of text.
-    #[arg(long, display_order = JSON_ORDER)]
-    pub json: bool,
-}
-
-/// Further options. [`TestArguments`] is released, so it cannot have them.
-#[derive(Args, Debug, Default)]
-pub struct TestOptions {
     /// Print a report for each cause of failure. By default, a terminal gets only the one to read first.
     #[arg(long, conflicts_with = "json", display_order = JSON_ORDER - 1)]
     all_reports: bool,
+    /// Print one JSON object instead of text.
+    #[arg(long, display_order = JSON_ORDER)]
+    pub json: bool,
 }
 
 /// Grades `code` with `tests`, prints the grades, and saves them if the code is the student's.
@@ -64,27 +59,11 @@ pub fn test(
     tests: &[&Test],
     code: Code,
 ) -> Result<u8, Error> {
-    test_with(catalog, kit, arguments, &TestOptions::default(), tests, code)
-}
-
-/// Like [`test()`], with further options.
-///
-/// # Errors
-///
-/// As for [`test()`].
-pub fn test_with(
-    catalog: &Catalog,
-    kit: &Kit,
-    arguments: &TestArguments,
-    options: &TestOptions,
-    tests: &[&Test],
-    code: Code,
-) -> Result<u8, Error> {
     let seeds = |test: &Test| match (arguments.seed, arguments.seeds) {
         (Some(seed), _) => SeedRange { first: seed, last: seed },
         (None, count) => SeedRange { first: 1, last: count.unwrap_or(test.seeds) },
     };
-    let format = match (arguments.json, options.all_reports) {
+    let format = match (arguments.json, arguments.all_reports) {
         (true, _) => Format::Json,
         (_, true) => Format::Text(Reports::All),
         _ => Format::text(),

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use labgrading::{Catalog, Test};
-use laboutput::internal::quoted;
+use laboutput::quoted;
 
 use super::run_kind::RunKind;
 use super::select_run::{Part, RecordedRun, recorded};
@@ -36,24 +36,19 @@ pub struct TraceArguments {
     /// Show only events that involve the log entry at this index.
     #[arg(long, value_name = "N")]
     pub index: Option<usize>,
+    /// Show the changes to these watched variables instead, with their source lines: commit_index,log. Use `all` for all.
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',', num_args = 1)]
+    #[arg(conflicts_with_all = ["kind", "index", "save", "shiviz"])]
+    field: Vec<String>,
+    /// Show the statements of your code that ran for each event. Narrow it with --only, --from and --to.
+    #[arg(long, conflicts_with_all = ["kind", "index", "save", "shiviz", "field"])]
+    path: bool,
     /// Write the whole run to a trace file instead, for `cargo lab play` on any machine.
     #[arg(long, value_name = "FILE", conflicts_with = "shiviz")]
     pub save: Option<PathBuf>,
     /// Write a ShiViz log instead. Its first line is the regular expression that parses the log.
     #[arg(long, value_name = "FILE")]
     pub shiviz: Option<PathBuf>,
-}
-
-/// The variables or statements to show. [`TraceArguments`] is released, so it cannot have these options.
-#[derive(Args, Debug, Default)]
-pub struct TraceFields {
-    /// Show the changes to these watched variables instead, with their source lines: commit_index,log. Use `all` for all.
-    #[arg(long, value_name = "NAME,...", value_delimiter = ',', num_args = 1, display_order = 5)]
-    #[arg(conflicts_with_all = ["kind", "index", "save", "shiviz"])]
-    field: Vec<String>,
-    /// Show the statements of your code that ran for each event. Narrow it with --only, --from and --to.
-    #[arg(long, display_order = 5, conflicts_with_all = ["kind", "index", "save", "shiviz", "field"])]
-    path: bool,
 }
 
 impl TraceArguments {
@@ -68,7 +63,7 @@ impl TraceArguments {
     }
 }
 
-/// Prints the trace of a run, or saves it.
+/// Prints the trace of a run, or saves it. A scenario runs on `runner`, if given, instead of the student's code.
 ///
 /// # Errors
 ///
@@ -77,21 +72,6 @@ pub fn trace(
     catalog: &Catalog,
     kit: &Kit,
     arguments: &TraceArguments,
-    build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
-) -> Result<u8, Error> {
-    trace_with(catalog, kit, arguments, &TraceFields::default(), build, None)
-}
-
-/// Like [`trace()`], but can show variables. A scenario runs on `runner`, if given, instead of the student's code.
-///
-/// # Errors
-///
-/// As for [`trace()`].
-pub fn trace_with(
-    catalog: &Catalog,
-    kit: &Kit,
-    arguments: &TraceArguments,
-    fields: &TraceFields,
     build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
     runner: Option<Runner>,
 ) -> Result<u8, Error> {
@@ -113,10 +93,10 @@ pub fn trace_with(
     } else if let Some(file) = &arguments.shiviz {
         Output::Recording.write(file, picture::shiviz(&trace))?;
         put(format_args!("wrote the ShiViz log to {}\n", file.display()));
-    } else if fields.path {
+    } else if arguments.path {
         put(show::paths(kit, &trace, &arguments.filter(), terminal::width())?);
-    } else if !fields.field.is_empty() {
-        put(show::fields(&trace, &fields.field, &arguments.filter(), terminal::width())?);
+    } else if !arguments.field.is_empty() {
+        put(show::fields(&trace, &arguments.field, &arguments.filter(), terminal::width())?);
     } else {
         put(show::trace(&trace, &arguments.filter(), terminal::width())?);
     }

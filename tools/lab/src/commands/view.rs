@@ -28,26 +28,12 @@ pub struct ViewArguments {
     pub out: Option<PathBuf>,
 }
 
-/// Writes the HTML page for a run and opens it.
+/// Writes the HTML page for a run and opens it. A scenario runs on `runner`, if given, instead of the student's code.
 ///
 /// # Errors
 ///
 /// If there is no such run, if `build` fails, or if the page cannot be written.
 pub fn view(
-    catalog: &Catalog,
-    kit: &Kit,
-    arguments: &ViewArguments,
-    build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
-) -> Result<u8, Error> {
-    view_with(catalog, kit, arguments, build, None)
-}
-
-/// Like [`view`], but a scenario runs on `runner`, if given.
-///
-/// # Errors
-///
-/// As for [`view`].
-pub fn view_with(
     catalog: &Catalog,
     kit: &Kit,
     arguments: &ViewArguments,

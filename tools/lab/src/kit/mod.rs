@@ -15,8 +15,7 @@ pub mod pristine;
 #[doc(hidden)]
 pub mod sources;
 mod succession;
-#[doc(hidden)]
-pub(crate) mod tasks;
+pub mod tasks;
 pub mod todos;
 pub mod ungraded;
 
@@ -29,7 +28,7 @@ use std::sync::LazyLock;
 
 use labgrading::text::{Encoding, decode};
 use labgrading::{Catalog, Hints, Lab, Test, source_hash, sources_under};
-use laboutput::internal::quoted;
+use laboutput::quoted;
 
 use crate::error::Error;
 use crate::lint::{self, MisnamedFiles};
@@ -175,6 +174,11 @@ impl Kit {
     /// the workspace, so copies that share a target folder would overwrite each other's files.
     pub fn at(root: PathBuf, target: PathBuf) -> Kit {
         Kit { root, target, sandbox: None, cargo_config: Vec::new(), has_submissions: false }
+    }
+
+    /// The same kit, for building code that the user has not written.
+    pub fn for_submissions(self) -> Kit {
+        Kit { has_submissions: true, ..self }
     }
 
     /// Returns the kit, configured to build and run its code in `sandbox`.

@@ -3,11 +3,11 @@
 use crate::students::full_catalog;
 
 /// The last stage of the core: the stages that the standard course requires.
-pub const END_OF_CORE: &str = labgrading::internal::END_OF_CORE;
+pub const END_OF_CORE: &str = labgrading::END_OF_CORE;
 
 /// The IDs of the kit's own stages, each after those that it builds on.
 pub fn standard_stages() -> impl Iterator<Item = &'static str> {
-    labgrading::internal::standard_stages()
+    labgrading::standard_stages()
 }
 
 /// False for a stage that a course has added.

@@ -9,7 +9,7 @@ use std::io::Read;
 use std::path::Path;
 
 use labgrading::{bytes_hash, files_under};
-use laboutput::internal::shown;
+use laboutput::shown;
 
 use crate::error::Error;
 use crate::kit::identity::Identity;

@@ -7,7 +7,7 @@ use std::io::{ErrorKind, Write};
 use std::path::Path;
 use std::time::Duration;
 
-use laboutput::internal::rename;
+use laboutput::rename;
 use laboutput::write_atomically;
 use serde::de::DeserializeOwned;
 

@@ -71,7 +71,7 @@ fn attempt(
 /// Moves a file, creating the folders that it needs and removing those under `root` that it leaves empty.
 fn rename(root: &Path, from: &Path, to: &Path) -> io::Result<()> {
     create_parent(to)?;
-    laboutput::internal::rename(from, to)?;
+    laboutput::rename(from, to)?;
     // Removal stops at the first folder that is not empty.
     let _ = from.ancestors().skip(1).take_while(|folder| *folder != root).try_for_each(fs::remove_dir);
     Ok(())

@@ -43,6 +43,11 @@ impl Grade {
         self.run.report.as_ref().is_some_and(|report| report.leads.is_brief)
     }
 
+    /// False if the test's process died, or never ran.
+    pub fn has_verdict(&self) -> bool {
+        !self.run.has_died && !self.run.is_skipped
+    }
+
     /// The class of the failure; `None` if the test passed.
     pub fn class(&self) -> Option<Class> {
         self.failure().map(|failure| failure.class)

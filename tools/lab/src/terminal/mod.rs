@@ -5,7 +5,7 @@
 pub(crate) mod full_screen;
 pub mod interrupt;
 pub mod progress;
-pub(crate) mod question;
+pub mod question;
 
 use std::fmt::Display;
 use std::io::{BufRead, ErrorKind, IsTerminal, Write};

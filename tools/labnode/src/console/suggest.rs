@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use laboutput::internal::quoted;
+use laboutput::quoted;
 
 use crate::os::files::default_cluster;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{Script, moment};
-use crate::internal::note_end_of_fault;
+use crate::note_end_of_fault;
 use crate::{Direction, EventKind, FailurePoint, Message, Payload, Stall, Trace};
 
 const C0: usize = 4;

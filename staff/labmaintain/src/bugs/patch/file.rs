@@ -11,7 +11,7 @@ use lab::kit::answers::Model;
 use labgrading::files_under;
 use lablauncher::code::REFERENCE;
 use labrelease::student_kit::ANSWERS;
-use labstaff::internal::{entries, name_of};
+use labstaff::folder::{entries, name_of};
 
 use super::{diff, hunk};
 

@@ -5,7 +5,7 @@ use lab::Error;
 use lab::commands::grouped_commands;
 use lab::kit::Kit;
 use lab::os::disk;
-use labstaff::internal::STAFF_GROUPS;
+use labstaff::commands::STAFF_GROUPS;
 
 /// The name that selects the page on the command line.
 pub(super) const NAME: &str = "commands";

@@ -3,7 +3,7 @@
 use lab::Error;
 use lab::kit::Kit;
 use labgrading::{Catalog, Hints, Stage, Test};
-use labstaff::internal::released_text;
+use labstaff::class::released_text;
 
 pub(super) const HINTS: &str = "handouts/hints.toml";
 pub(super) const CHINESE_HINTS: &str = "handouts/zh/hints.toml";

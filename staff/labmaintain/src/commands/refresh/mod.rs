@@ -22,8 +22,9 @@ use lab::kit::Kit;
 use lab::os::disk;
 use lab::terminal::{interrupt, put};
 use labgrading::Catalog;
-use labstaff::internal::regions::{self, CHAPTERS};
-use labstaff::internal::{entries, name_of, released_catalog};
+use labstaff::chapters::regions::{self, CHAPTERS};
+use labstaff::class::released_catalog;
+use labstaff::folder::{entries, name_of};
 
 use self::recordings::Recording;
 use self::sources::{OUTPUT, Sources};

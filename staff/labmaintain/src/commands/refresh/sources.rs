@@ -3,11 +3,12 @@
 use std::fs;
 
 use lab::Error;
-use lab::internal::due_task;
 use lab::kit::Kit;
 use lab::kit::answers::Model;
+use lab::kit::tasks::due_task;
 use labgrading::{Catalog, Test};
-use labstaff::internal::{folded, released_text, say};
+use labstaff::class::released_text;
+use labstaff::stderr::{folded, say};
 use labworktree::{below, readable};
 
 use super::hints::HintPages;

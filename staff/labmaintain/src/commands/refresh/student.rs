@@ -12,7 +12,7 @@ use lab::kit::{Code, Kit};
 use lab::run::scenario::Runner;
 use lab::students::{labs, up_to_lab};
 use labgrading::{Catalog, Stage};
-use labstaff::internal::as_students;
+use labstaff::class::as_students;
 use labworktree::{Overlay, WorkTree};
 
 use crate::bugs;

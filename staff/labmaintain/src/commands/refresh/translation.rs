@@ -13,10 +13,10 @@ use lab::Error;
 use lab::kit::Kit;
 use lab::os::disk;
 use labgrading::Catalog;
-use labstaff::internal::markdown::{Block, blocks};
-use labstaff::internal::regions::{self, CHAPTERS};
-use labstaff::internal::say;
-use labstaff::internal::translations::{STAMP, stamp};
+use labstaff::chapters::markdown::{Block, blocks};
+use labstaff::chapters::regions::{self, CHAPTERS};
+use labstaff::chapters::translations::{STAMP, stamp};
+use labstaff::stderr::say;
 
 use super::hints::{CHINESE_HINTS, HINTS, HintPages};
 

@@ -6,7 +6,7 @@ use clap::Args;
 use lab::Error;
 use lab::kit::Kit;
 use labgrading::{Catalog, Policy};
-use laboutput::internal::quoted;
+use laboutput::quoted;
 
 use crate::class::decisions::adjustments::Adjustments;
 use crate::class::decisions::late_days::LateDays;

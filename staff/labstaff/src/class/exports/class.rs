@@ -5,7 +5,7 @@ use std::path::Path;
 
 use lab::Error;
 use lab::students::catalog;
-use laboutput::internal::quoted;
+use laboutput::quoted;
 
 use super::input::Graded;
 use crate::class::decisions::policy_note;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use lab::internal::owning_task;
+use lab::kit::tasks::owning_task;
 use labgrading::{Catalog, Hints, Test};
 use labrelease::student_kit::for_students;
 

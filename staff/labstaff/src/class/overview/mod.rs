@@ -9,7 +9,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lab::internal::{owning_task, task_order};
+use lab::kit::tasks::{owning_task, task_order};
 use labgrading::Class;
 
 pub(crate) use self::book::Book;

@@ -190,7 +190,7 @@ fn set_aside(out: &Folder, name: &str) -> Result<bool, Error> {
         laboutput::back_up(&to)?;
         let created = fs::create_dir_all(to.parent().unwrap_or(Path::new("")));
         created
-            .and_then(|()| laboutput::internal::rename(&from, &to))
+            .and_then(|()| laboutput::rename(&from, &to))
             .map_err(|error| Error::file("move", &from, &error))?;
     }
     // This removes only an empty folder.

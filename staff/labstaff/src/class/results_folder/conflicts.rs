@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use lab::Error;
-use laboutput::internal::quoted;
+use laboutput::quoted;
 
 use super::decisions_file::{DECISIONS, Record};
 use super::plan::Plan;

@@ -14,7 +14,7 @@ use std::path::Path;
 use lab::Error;
 use labgrading::bytes_hash;
 use laboutput::Folder;
-use laboutput::internal::quoted;
+use laboutput::quoted;
 use serde::{Deserialize, Serialize};
 
 use super::plan::Plan;

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use lab::Error;
 use lab::os::output::resolved;
 use laboutput::Folder;
-use laboutput::internal::{export_list, import_list};
+use laboutput::{export_list, import_list};
 use serde_json::Value;
 
 use super::decisions_file::{self, DECISIONS};

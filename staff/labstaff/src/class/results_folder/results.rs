@@ -13,7 +13,7 @@ use lab::terminal::put;
 use lab::{Error, show};
 use labgrading::Catalog;
 use laboutput::Folder;
-use laboutput::internal::quoted;
+use laboutput::quoted;
 use serde_json::{Value, json};
 
 use super::decisions_file::Record;

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use lab::Error;
 use laboutput::Folder;
-use laboutput::internal::quoted;
+use laboutput::quoted;
 use serde::{Deserialize, Serialize};
 
 use super::decisions_file::Record;

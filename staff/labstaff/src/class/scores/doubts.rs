@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use labgrading::Class;
-use laboutput::internal::{quoted, quoted_word};
+use laboutput::{quoted, quoted_word};
 
 use super::report::Report;
 use crate::class::intake::branches;

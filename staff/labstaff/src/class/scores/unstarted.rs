@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use labgrading::Class;
-use laboutput::internal::quoted;
+use laboutput::quoted;
 
 use super::report::Report;
 use crate::class::results_folder::plan::{EVERYTHING, Plan};

@@ -9,7 +9,6 @@ use std::path::Path;
 use clap::ValueEnum;
 use lab::Error;
 use lab::build::Binaries;
-use lab::internal::has_verdict;
 use lab::kit::{Code, Kit};
 use lab::run::grade::Grade;
 use lab::run::runner;
@@ -17,7 +16,7 @@ use lab::students::labs;
 use labgrading::{Class, SeedRange, Test};
 use lablauncher::code::reference_of;
 use laboutput::Folder;
-use laboutput::internal::quoted;
+use laboutput::quoted;
 use labworktree::Overlay;
 use serde::{Deserialize, Serialize};
 
@@ -132,7 +131,7 @@ impl Verdict {
         match (failure.class, grade.failed_seed()) {
             (Class::NotStarted | Class::NotJudged, _) => Verdict::NotImplemented,
             (Class::KitFault, _) => Verdict::Unknown,
-            _ if !has_verdict(grade) => Verdict::Unknown,
+            _ if !grade.has_verdict() => Verdict::Unknown,
             (_, seed) => Verdict::Failed { seed, summary: failure.summary.clone() },
         }
     }

@@ -120,7 +120,7 @@ impl Grading for Grader<'_> {
         if self.place.is_some() {
             return Ok(());
         }
-        let kit = lab::internal::for_submissions(self.tree.kit().clone());
+        let kit = self.tree.kit().clone().for_submissions();
         let place = match sandboxes::available(&kit, self.without) {
             Ok(sandboxes) => self.first_that_builds(&kit, sandboxes)?,
             Err(why) => {

@@ -7,7 +7,7 @@ use lab::build::Binaries;
 use lab::kit::{Code, Kit};
 use lab::students::labs;
 use labgrading::{Catalog, Test};
-use laboutput::internal::quoted;
+use laboutput::quoted;
 use labworktree::WorkTree;
 
 use super::grader::Grader;

@@ -1,6 +1,6 @@
 //! Finds the first task that a submission has not finished.
 
-use lab::internal::{owning_task, task_order};
+use lab::kit::tasks::{owning_task, task_order};
 use lab::run::grade::Grades;
 use lab::students::is_graded;
 use labgrading::{Class, Unwritten};

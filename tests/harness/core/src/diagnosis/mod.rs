@@ -15,7 +15,7 @@ mod shrink;
 
 use std::iter;
 
-use labgrading::internal::format_ranges;
+use labgrading::format_ranges;
 use labgrading::{FailureReport, Outcome};
 use labrpc::{Config, is_std_seeded};
 use labtrace::TraceFile;

@@ -10,8 +10,8 @@ use labrpc::{Config, Recording, Turn};
 use labtrace::Trace;
 use labtrace::analysis::{Selection, Symptom, select};
 use labtrace::analysis::{note_lost_wake_up, wake_ups_to_try};
-use labtrace::internal::{FULL_TRACE, choose_gap, note_gap};
 use labtrace::variables::Watching;
+use labtrace::{FULL_TRACE, choose_gap, note_gap};
 use parking_lot::Mutex;
 
 use super::question::question;

@@ -5,7 +5,6 @@
 use std::cell::RefCell;
 use std::time::Duration;
 
-use labrpc::internal::stall_next_thread;
 use labrpc::{Event, Leg, NodeId, Observer, Stream, What, World};
 
 /// The fraction of targeted messages that trigger a stall.
@@ -58,6 +57,12 @@ impl TargetedStalls {
         self.targets.borrow().len()
     }
 
+    /// Makes the stalls follow a reply: if the thread that receives it does not stall, the server's next thread may. In
+    /// a design with timeouts or an event loop, that is the one that acts on the reply.
+    pub fn with_next_threads(self, random: Stream) -> TargetedStalls {
+        TargetedStalls { next_threads: Some(RefCell::new(random)), ..self }
+    }
+
     /// Stalls the running thread at one of its next steps.
     pub fn stall_here(&self, span: Duration) {
         self.world.stall_here(step(&mut self.random.borrow_mut()), span);
@@ -87,15 +92,9 @@ impl Observer for TargetedStalls {
         } else if let Some(random) = &self.next_threads
             && target.leg == Leg::Reply
         {
-            stall_next_thread(&self.world, step(&mut random.borrow_mut()), target.span);
+            self.world.stall_next_thread(step(&mut random.borrow_mut()), target.span);
         }
     }
-}
-
-/// Makes `stalls` follow a reply: if the thread that receives it does not stall, the server's next thread may. In a
-/// design with timeouts or an event loop, that is the one that acts on the reply.
-pub fn with_next_threads(stalls: TargetedStalls, random: Stream) -> TargetedStalls {
-    TargetedStalls { next_threads: Some(RefCell::new(random)), ..stalls }
 }
 
 /// Picks a random step at which a thread stalls.

@@ -12,7 +12,7 @@ mod failures;
 mod gate;
 mod late_replies;
 mod leaders;
-pub(crate) mod model;
+pub mod model;
 mod races;
 mod samples;
 mod server;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use harness_kv::internal::{Group, Model, Store};
+use harness_kv::model::{Group, Model, Store};
 use labshard::transactions::Vote;
 use labshard::{Action, ExecuteArgs, ShardId, WrongLeader, shard_of};
 

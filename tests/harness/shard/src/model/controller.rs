@@ -1,6 +1,6 @@
 //! A scripted controller, which moves one shard at a time between two groups.
 
-use harness_kv::internal::{FIRST_GROUP, Group};
+use harness_kv::model::{FIRST_GROUP, Group};
 use labshard::{Content, DeleteArgs, FreezeArgs, InstallArgs, SHARDS, ShardId};
 
 use super::messages::{Opaque, Reply, Request};

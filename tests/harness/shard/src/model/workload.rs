@@ -1,6 +1,6 @@
 //! Lab 4's workload: clients, a controller, and in 4F coordinators. Each step sends one request for one of them.
 
-use harness_kv::internal::{FIRST_GROUP, Group, SequentialClient, Workload, draw_write};
+use harness_kv::model::{FIRST_GROUP, Group, SequentialClient, Workload, draw_write};
 use labrpc::Stream;
 use labshard::transactions::{LockHolderArgs, Operation};
 use labshard::{Action, ClientId, ExecuteArgs, ShardId, Write};

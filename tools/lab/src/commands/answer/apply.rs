@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use labgrading::{Catalog, Lab, SeedRange, Stage, Test};
-use laboutput::internal::shown;
+use laboutput::shown;
 
 use super::history::{History, Labs, changes};
 use super::scope::Scope;

@@ -49,7 +49,7 @@ at lab 3, and `cargo lab answer 3b --apply` at lab 4.
 written in those files since is first copied to .raftlab/backups, and on a terminal it asks.";
 
 #[derive(Args, Debug)]
-pub(super) struct AnswerArguments {
+pub struct AnswerArguments {
     /// The stage, such as 2b. A checkpoint, such as 2b::resends, stands for its task.
     #[arg(value_name = "STAGE")]
     stage: Option<String>,

@@ -17,7 +17,7 @@ use lab::os::compiler_version;
 use labgrading::{Catalog, Test, bytes_hash};
 use lablauncher::code;
 use laboutput::Folder;
-use laboutput::internal::quoted;
+use laboutput::quoted;
 use labrelease::student_kit::version;
 use labworktree::{WorkTree, read_kit};
 

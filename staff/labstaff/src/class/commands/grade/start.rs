@@ -6,7 +6,7 @@ use std::path::Path;
 use lab::Error;
 use labgrading::Policy;
 use laboutput::Folder;
-use laboutput::internal::quoted;
+use laboutput::quoted;
 
 use super::args::GradeArguments;
 use crate::class::decisions::late_days::LateDays;
