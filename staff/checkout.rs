@@ -17,7 +17,7 @@ fn the_labs_are_written() {
         find_todos(&code).into_iter().filter_map(|(_, message)| message).any(|text| text.starts_with(&prefix))
     };
     let catalog = Catalog::load().expect("the build script has read it");
-    if let Some(stage) = catalog.stages.iter().filter(|stage| !stage.is_further).find(is_unfinished) {
+    if let Some(stage) = catalog.stages.iter().filter(|stage| !stage.is_optional).find(is_unfinished) {
         panic!(
             "{} is the unfinished skeleton that students start from,\n\
              so the graded tests cannot pass. Use one of these commands.\n\n\

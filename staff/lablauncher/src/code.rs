@@ -6,8 +6,8 @@ use std::sync::LazyLock;
 use clap::ValueEnum;
 use lab::Error;
 use lab::kit::{Code, Given};
-use lab::students::{is_of_module, labs, up_to_lab};
-use labgrading::{Catalog, Lab, Stage, Test};
+use lab::students::{labs, up_to_lab};
+use labgrading::{Catalog, Lab, Stage, Test, is_of_module};
 
 /// The reference solution's folder, with one subfolder per lab.
 pub const REFERENCE: &str = "staff/solutions";
@@ -60,7 +60,7 @@ pub fn reference_of(lab: &Lab) -> PathBuf {
 
 /// True if every stage of the given lab is optional.
 pub fn is_optional_lab(catalog: &Catalog, id: &str) -> bool {
-    catalog.stages.iter().filter(|stage| stage.lab() == id).all(|stage| stage.is_further)
+    catalog.stages.iter().filter(|stage| stage.lab() == id).all(|stage| stage.is_optional)
 }
 
 /// True if `test` may execute code in `file`, a path within the kit.

@@ -3,8 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use lab::students::is_of_module;
-use labgrading::find_todos;
+use labgrading::{find_todos, is_of_module};
 
 use crate::Files;
 use crate::skeleton::without_todo;

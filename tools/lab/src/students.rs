@@ -2,8 +2,7 @@
 
 use std::sync::LazyLock;
 
-use labgrading::FullCatalog;
-use labgrading::{Catalog, CatalogError, Lab, Owner};
+use labgrading::{Catalog, CatalogError, Lab, Owner, is_of_module};
 
 /// The kit's catalogue, which is parsed once.
 ///
@@ -11,10 +10,10 @@ use labgrading::{Catalog, CatalogError, Lab, Owner};
 ///
 /// Returns the first error in the catalogue. Call this first: the functions below panic if the catalogue is invalid.
 pub fn catalog() -> Result<&'static Catalog, CatalogError> {
-    FULL.as_ref().map(|full| &full.catalog).map_err(CatalogError::clone)
+    CATALOG.as_ref().map_err(CatalogError::clone)
 }
 
-static FULL: LazyLock<Result<FullCatalog, CatalogError>> = LazyLock::new(|| FullCatalog::read(CATALOG_TEXT));
+static CATALOG: LazyLock<Result<Catalog, CatalogError>> = LazyLock::new(|| Catalog::read(CATALOG_TEXT));
 
 #[cfg(not(test))]
 const CATALOG_TEXT: &str = labgrading::CATALOG_TEXT;
@@ -28,13 +27,9 @@ pub(crate) fn sample_catalog() -> Catalog {
     valid().clone()
 }
 
-/// Everything that the kit's catalogue says.
-pub(crate) fn full_catalog() -> &'static FullCatalog {
-    FULL.as_ref().unwrap_or_else(|mistake| panic!("{mistake}"))
-}
-
-fn valid() -> &'static Catalog {
-    &full_catalog().catalog
+/// The kit's catalogue, once [`catalog`] has found it valid.
+pub(crate) fn valid() -> &'static Catalog {
+    CATALOG.as_ref().unwrap_or_else(|mistake| panic!("{mistake}"))
 }
 
 /// The labs of the kit.
@@ -55,12 +50,12 @@ pub fn builds_on_another(id: &str) -> bool {
 /// True if the stage that a `todo!` names is optional.
 pub(crate) fn is_optional(todo: &str) -> bool {
     let stage = todo.split(':').next().unwrap_or_default().to_lowercase();
-    valid().stage(&stage).is_some_and(|stage| stage.is_further)
+    valid().stage(&stage).is_some_and(|stage| stage.is_optional)
 }
 
 /// True for a lab that has only optional stages.
 pub(crate) fn is_optional_lab(lab: &Lab) -> bool {
-    valid().stages.iter().filter(|stage| stage.lab() == lab.id).all(|stage| stage.is_further)
+    valid().stages.iter().filter(|stage| stage.lab() == lab.id).all(|stage| stage.is_optional)
 }
 
 /// The kit-relative paths of the modules that students write. Each is a file, a folder, or both.
@@ -88,11 +83,6 @@ pub fn is_graded(path: &str) -> bool {
 /// True if students write the file at `path` as part of `lab`. The path is relative to the kit.
 pub fn is_of_lab(path: &str, lab: &Lab) -> bool {
     lab.modules.iter().any(|module| is_of_module(path, module))
-}
-
-/// True if the file at `path` belongs to `module`. Both paths are relative to the kit.
-pub fn is_of_module(path: &str, module: &str) -> bool {
-    labgrading::is_of_module(path, module)
 }
 
 /// A student's source file.

@@ -3,20 +3,17 @@
 //! The file is compiled into the binary, so the two are always in sync.
 
 mod file;
-mod full;
 mod lab;
 mod policy;
 mod released;
 mod stage;
 
-use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::file::CatalogError;
-pub use self::full::FullCatalog;
 pub use self::lab::Lab;
 use self::lab::lab_of;
 pub use self::policy::{Credit, Faults, Policy, Precautions};
@@ -56,6 +53,15 @@ pub struct Test {
     /// The task in the stage's chapter that first makes it possible to pass the test. Every checkpoint has a task; a
     /// test without a task may need the whole stage.
     pub task: Option<u32>,
+    /// The task whose code the test checks, which every screen, hint, answer and feedback names.
+    ///
+    /// It may differ from `task`. For example, "a re-elected leader resets its match indexes" holds while a leader
+    /// replicates nothing, but tests the code of the task that adds replication.
+    pub owning_task: Option<u32>,
+    /// The faults in its runs.
+    pub faults: Faults,
+    /// Whether a missing save fails the test.
+    pub precautions: Precautions,
 }
 
 /// A name that is neither a stage nor a test.
@@ -98,6 +104,22 @@ impl Test {
         format!("stage_{}", self.id)
     }
 
+    /// The task from which on the test's result says something about its own task's code.
+    pub fn due_task(&self) -> Option<u32> {
+        self.owning_task.max(self.task)
+    }
+
+    /// True if the test can pass before its own task is started, because nothing happens yet.
+    pub fn can_pass_early(&self) -> bool {
+        self.owning_task > self.task
+    }
+
+    /// Sorts a stage's tests in the order in which they become due. Each task begins with a test that needs just that
+    /// task, and tests without a task come last.
+    pub fn task_order(&self) -> (u32, bool) {
+        (self.due_task().unwrap_or(u32::MAX), self.owning_task != self.task)
+    }
+
     /// Encodes the test as one line. [`Test::from_line`] is hundreds of times faster than parsing the catalogue.
     pub fn to_line(&self) -> String {
         serde_json::to_string(self).expect("its fields are numbers and strings")
@@ -121,20 +143,6 @@ impl Test {
 /// The catalogue that this crate was built with.
 pub const CATALOG_TEXT: &str = include_str!(concat!(env!("OUT_DIR"), "/catalog.toml"));
 
-impl Faults {
-    /// The setting of each test that has one in the kit's catalogue, by ID. Empty if [`Catalog::load`] fails.
-    pub fn load() -> BTreeMap<String, Faults> {
-        FullCatalog::read(CATALOG_TEXT).map(|full| full.faults).unwrap_or_default()
-    }
-}
-
-impl Precautions {
-    /// The setting of each test in the kit's catalogue, by ID. Empty if [`Catalog::load`] fails.
-    pub fn load() -> BTreeMap<String, Precautions> {
-        FullCatalog::read(CATALOG_TEXT).map(|full| full.precautions).unwrap_or_default()
-    }
-}
-
 impl Catalog {
     /// The kit's catalogue.
     ///
@@ -151,17 +159,7 @@ impl Catalog {
     ///
     /// Returns the first error in the text.
     pub fn read(text: &str) -> Result<Catalog, CatalogError> {
-        Ok(FullCatalog::read(text)?.catalog)
-    }
-
-    /// The stages that stay optional in a course that starts at `lab`, according to the catalogue file `text`.
-    ///
-    /// # Errors
-    ///
-    /// If the text does not have the format of a catalogue.
-    #[doc(hidden)]
-    pub fn read_extensions(text: &str, lab: &str) -> Result<Vec<String>, CatalogError> {
-        Ok(FullCatalog::read(text)?.extensions(lab))
+        file::parse(text)
     }
 
     /// The test with this id.
@@ -187,6 +185,14 @@ impl Catalog {
         self.stages.iter().find(|stage| stage.id == id)
     }
 
+    /// True if `stage` builds on `earlier`, directly or not. The course may have deleted either.
+    pub fn builds_on(&self, stage: &str, earlier: &str) -> bool {
+        match self.stage(stage) {
+            Some(stage) => stage.prerequisites.contains(earlier),
+            None => released::builds_on(stage, earlier),
+        }
+    }
+
     /// The tests of a stage.
     pub fn tests_of<'a>(&'a self, stage: &'a str) -> impl Iterator<Item = &'a Test> {
         self.tests.iter().filter(move |test| test.stage() == stage)
@@ -205,9 +211,9 @@ impl Catalog {
                 return Err(self.unknown(name));
             }
         }
-        let is_further = |test: &Test| self.stage(test.stage()).is_some_and(|stage| stage.is_further);
+        let is_optional = |test: &Test| self.stage(test.stage()).is_some_and(|stage| stage.is_optional);
         let is_selected = |test: &&Test| match names.is_empty() {
-            true => !is_further(test),
+            true => !is_optional(test),
             false => names.iter().any(|name| *name == test.id || name == test.stage()),
         };
         Ok(self.tests.iter().filter(is_selected).collect())

@@ -55,7 +55,7 @@ mod tests {
 
     fn lab(package: &str, module: &str) -> Lab {
         let (id, title, modules) = (String::new(), String::new(), vec![format!("{package}/src/{module}")]);
-        Lab { id, title, package: package.into(), modules, builds_on: None }
+        Lab { id, title, package: package.into(), modules, builds_on: None, extensions: Vec::new() }
     }
 
     #[test]

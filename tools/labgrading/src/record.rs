@@ -10,6 +10,8 @@ use std::fmt::{self, Display};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::Usage;
+
 /// An inclusive range of seeds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeedRange {
@@ -148,6 +150,8 @@ pub struct FailureReport {
 pub struct Warning {
     /// The violated rule.
     pub rule: String,
+    /// The ID of that rule, such as `ONE_VOTE`. A course's own rule has none.
+    pub rule_id: Option<String>,
     /// The ID of the test that deducts points for the rule; for a precaution, of the stage that teaches it.
     /// Empty if the rule costs no points in any test.
     pub owner: String,
@@ -155,6 +159,13 @@ pub struct Warning {
     pub seed: u64,
     /// The observed behaviour.
     pub seen: String,
+}
+
+impl Warning {
+    /// The ID of the rule, or the text of a rule that has none.
+    pub fn rule_name(&self) -> &str {
+        self.rule_id.as_deref().unwrap_or(&self.rule)
+    }
 }
 
 /// True if the seed is certain to determine the iteration order of std's hash tables. On other platforms,
@@ -193,10 +204,10 @@ pub enum Outcome {
     Failed(FailureReport),
 }
 
-/// A single record in a test process's output.
+/// A single record in a test process's output. `R` is `labtrace`'s report, which build scripts need not compile.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "kebab-case")]
-pub enum Record {
+pub enum Record<R> {
     /// The test has started. Any other output from here to [`Record::Finished`] comes from the code under test.
     Started,
     /// One seed has finished.
@@ -226,41 +237,20 @@ pub enum Record {
         outcome: Outcome,
         /// The hash of the student's files from which the binary was built.
         source: String,
+        /// The report from which the failure's text was rendered.
+        report: Option<Box<R>>,
+        /// The resources that the process has used, if they were requested.
+        usage: Option<Usage>,
     },
 }
 
 /// Formats a record as a line of output, with a leading newline in case the program has printed a partial line.
-pub fn format_record(nonce: &str, record: &Record) -> String {
-    format_record_with(nonce, record, None::<()>)
-}
-
-/// Like [`format_record`], with data for which the released [`Record`] has no field. [`parse_record`] ignores it.
-///
-/// A warning's attachment is the ID of its rule. That of the last record is its failure's report, as sections.
-#[doc(hidden)]
-pub fn format_record_with(nonce: &str, record: &Record, attachment: Option<impl Serialize>) -> String {
-    #[derive(Serialize)]
-    struct Line<'a, T> {
-        #[serde(flatten)]
-        record: &'a Record,
-        #[serde(skip_serializing_if = "Option::is_none")]
-        attachment: Option<T>,
-    }
-    let json = serde_json::to_string(&Line { record, attachment }).expect("records consist of plain data");
+pub fn format_record<R: Serialize>(nonce: &str, record: &Record<R>) -> String {
+    let json = serde_json::to_string(record).expect("records consist of plain data");
     format!("\n{nonce} {json}\n")
 }
 
-/// The attachment of the record in a line of output.
-#[doc(hidden)]
-pub fn parse_attachment<T: DeserializeOwned>(nonce: &str, line: &str) -> Option<T> {
-    #[derive(Deserialize)]
-    struct Line<T> {
-        attachment: T,
-    }
-    serde_json::from_str(line.strip_prefix(nonce)?).ok().map(|line: Line<T>| line.attachment)
-}
-
 /// Parses a line of output. Returns `None` if it does not carry a record.
-pub fn parse_record(nonce: &str, line: &str) -> Option<Record> {
+pub fn parse_record<R: DeserializeOwned>(nonce: &str, line: &str) -> Option<Record<R>> {
     serde_json::from_str(line.strip_prefix(nonce)?.strip_prefix(' ')?).ok()
 }

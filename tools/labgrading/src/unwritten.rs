@@ -1,7 +1,7 @@
 //! The summary of a [`Class::NotStarted`](crate::Class::NotStarted) failure.
 //!
-//! Verdicts and saved grades store it as one string, and the released [`FailureReport`](crate::FailureReport) cannot gain
-//! a field. The wording is therefore a stored format, which only this file knows.
+//! Verdicts and saved grades store it as one string. The wording is therefore a stored format,
+//! which only this file knows.
 
 use std::fmt::{self, Display};
 

@@ -16,7 +16,7 @@ pub struct Usage {
 }
 
 impl Usage {
-    /// The environment variable that makes a test process print its usage after its last record.
+    /// The environment variable that makes a test process add its usage to its last record.
     pub const VARIABLE: &str = "LAB_USAGE";
 
     /// The usage of this process so far. `None` outside Linux.
@@ -30,15 +30,5 @@ impl Usage {
         let status = fs::read_to_string("/proc/self/status").ok()?;
         let kilobytes: u64 = status.split_once("VmHWM:")?.1.split_whitespace().next()?.parse().ok()?;
         Some(Usage { cpu_time: TICK * ticks, peak_bytes: kilobytes << 10 })
-    }
-
-    /// Formats it as a line of output, like a record.
-    pub fn to_line(&self, nonce: &str) -> String {
-        format!("\n{nonce} {}\n", serde_json::to_string(self).expect("it is plain data"))
-    }
-
-    /// The inverse of [`Usage::to_line`].
-    pub fn from_line(nonce: &str, line: &str) -> Option<Usage> {
-        serde_json::from_str(line.strip_prefix(nonce)?).ok()
     }
 }

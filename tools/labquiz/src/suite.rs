@@ -17,7 +17,6 @@ use labworktree::Overlay;
 
 use crate::mutation::{Mutated, VARIABLE};
 use crate::question::Kill;
-use crate::scope::faults;
 use crate::solution::Solution;
 
 /// The number of seeds for each test without faults.
@@ -114,7 +113,7 @@ impl<'a> Suite<'a> {
 
     /// Adds a stage's tests. Returns false if no test can show that the stage works without faults.
     fn add(&mut self, stage: &Stage, tests: Vec<&'a Test>) -> Result<bool, Error> {
-        let with = |kind| Vec::from_iter(tests.iter().copied().filter(|test| faults(test) == kind));
+        let with = |kind| Vec::from_iter(tests.iter().copied().filter(|test| test.faults == kind));
         let (healthy, mut faulty, before) = (with(Faults::None), with(Faults::Injected), self.healthy.len());
         let mut reason = None;
         for &test in &healthy {
@@ -232,7 +231,7 @@ fn later_tests<'a>(solution: &Solution<'a>, stages: &[&Stage]) -> Vec<Vec<&'a Te
         let mut tests = solution.tests.clone();
         tests.retain(|test| {
             test.lab() == lab.id
-                && faults(test) == Faults::None
+                && test.faults == Faults::None
                 && stages.iter().all(|stage| stage.id != test.stage())
         });
         let Ok(files) =

@@ -68,7 +68,7 @@ impl Measurement {
             has_excerpt: sections.section(SectionKind::Code).is_some(),
             is_patched,
             usage: grade.usage(),
-            warnings: grade.identified_warnings(),
+            warnings: grade.warnings().to_vec(),
         }))
     }
 }

@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 
 use lab::Error;
 use lab::kit::Kit;
-use labgrading::{Catalog, Class};
+use labgrading::{Catalog, Class, Warning};
 use labstaff::folder::{BUGS, entries, name_of};
 use labworktree::Overlay;
 
@@ -93,11 +93,7 @@ impl Bug {
     }
 
     /// See [`warnings::uncharged`].
-    pub(super) fn uncharged(
-        &self,
-        builder: &Builder<'_>,
-        warnings: &[warnings::Identified],
-    ) -> Result<String, Error> {
+    pub(super) fn uncharged(&self, builder: &Builder<'_>, warnings: &[Warning]) -> Result<String, Error> {
         let declared = self.patch.field("warns").unwrap_or_default();
         warnings::uncharged(builder, warnings, &Vec::from_iter(declared.split_whitespace()))
     }

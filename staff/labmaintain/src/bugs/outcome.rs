@@ -3,7 +3,7 @@
 use labgrading::Usage;
 use serde::{Deserialize, Serialize};
 
-use super::warnings::Identified;
+use labgrading::Warning;
 
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) struct Outcome {
@@ -38,7 +38,7 @@ pub(super) struct Measurement {
     pub(super) is_patched: bool,
     /// The cost of the test, from its first seed to its report.
     pub(super) usage: Option<Usage>,
-    pub(super) warnings: Vec<Identified>,
+    pub(super) warnings: Vec<Warning>,
 }
 
 impl Outcome {

@@ -23,7 +23,7 @@ use lab::kit::Kit;
 use lab::run::grade::{Grade, Grades};
 use lab::run::runner;
 use labgrading::{
-    Catalog, Class, ENUMERATED_PROBE, FailureReport, PROBE_PREFIX, PROBES_VARIABLE, SeedRange, Test,
+    Catalog, Class, ENUMERATED_PROBE, FailureReport, PROBE_PREFIX, PROBES_VARIABLE, SeedRange, Test, Warning,
 };
 use lablauncher::code::{is_optional_lab, uses_file};
 use labrelease::student_kit::ANSWERS;
@@ -123,7 +123,7 @@ impl Variant {
             None => false,
         };
         let extensions =
-            catalog.stages.iter().filter(|stage| stage.is_further && !is_optional_lab(catalog, stage.lab()));
+            catalog.stages.iter().filter(|stage| stage.is_optional && !is_optional_lab(catalog, stage.lab()));
         Ok(extensions.filter(|_| is_from_scratch).map(|stage| stage.id.as_str()).collect())
     }
 
@@ -172,7 +172,7 @@ impl Variant {
         let grades = grade(&tests, binaries, &losses, seeds, sample)?;
         let results: Vec<_> = grades.0.iter().map(|grade: &Grade| (&grade.test, grade.failure())).collect();
         let outcome = must_pass(&results, &self.optional_stages(builder.catalog, kit)?, &losses, seeds);
-        let warnings = Vec::from_iter(grades.0.iter().flat_map(Grade::identified_warnings));
+        let warnings: Vec<Warning> = grades.0.iter().flat_map(Grade::warnings).cloned().collect();
         let declared = self.declared(kit, "warns")?;
         let declared = Vec::from_iter(declared.split_whitespace());
         let mut faults = warnings::uncharged(builder, &warnings, &declared)?;

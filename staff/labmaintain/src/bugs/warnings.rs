@@ -11,38 +11,36 @@ use labgrading::{Catalog, SeedRange, Test, Warning};
 
 use super::builder::Builder;
 
-/// A warning, after the ID of its rule.
-pub(super) type Identified = (String, Warning);
-
 /// The first warning of each rule that is not `declared`, with its owner. A precaution has a stage instead of an owner,
 /// and is left out.
 fn undeclared<'a>(
     catalog: &'a Catalog,
-    warnings: &'a [Identified],
+    warnings: &'a [Warning],
     declared: &[&str],
-) -> Vec<(&'a Identified, Option<&'a Test>)> {
+) -> Vec<(&'a Warning, Option<&'a Test>)> {
     let mut seen = BTreeSet::new();
-    let is_new = |(rule, warning): &&'a Identified| {
+    let is_new = |warning: &&'a Warning| {
         catalog.stage(&warning.owner).is_none()
-            && !declared.contains(&rule.as_str())
-            && seen.insert((rule, &warning.owner))
+            && !declared.contains(&warning.rule_name())
+            && seen.insert((warning.rule_name(), &warning.owner))
     };
-    warnings.iter().filter(is_new).map(|warning| (warning, catalog.test(&warning.1.owner))).collect()
+    warnings.iter().filter(is_new).map(|warning| (warning, catalog.test(&warning.owner))).collect()
 }
 
 /// A line for each of `warnings` that is not `declared`, and whose owner passes on its default seeds.
 pub(super) fn uncharged(
     builder: &Builder<'_>,
-    warnings: &[Identified],
+    warnings: &[Warning],
     declared: &[&str],
 ) -> Result<String, Error> {
     let mut lines = String::new();
-    for ((rule, warning), owner) in undeclared(builder.catalog, warnings, declared) {
+    for (warning, owner) in undeclared(builder.catalog, warnings, declared) {
         let why = match owner {
             Some(owner) if fails(builder, owner)? => continue,
             Some(owner) => format!("{} passes", owner.id),
             None => "it has no owner".into(),
         };
+        let rule = warning.rule_name();
         let seen = warning.seen.lines().next().unwrap_or_default();
         lines += &format!("  warns of {rule}, but {why}\n    seed {}: {seen}\n", warning.seed);
     }
@@ -50,8 +48,8 @@ pub(super) fn uncharged(
 }
 
 /// A line for each `declared` rule that none of `warnings` cites.
-pub(super) fn unseen(warnings: &[Identified], declared: &[&str]) -> String {
-    let unseen = declared.iter().filter(|&&rule| warnings.iter().all(|(cited, _)| cited != rule));
+pub(super) fn unseen(warnings: &[Warning], declared: &[&str]) -> String {
+    let unseen = declared.iter().filter(|&&rule| warnings.iter().all(|warning| warning.rule_name() != rule));
     unseen.map(|rule| format!("  no test warns of {rule}, which is listed in `warns`\n")).collect()
 }
 
@@ -64,11 +62,14 @@ fn fails(builder: &Builder<'_>, test: &Test) -> Result<bool, Error> {
 mod tests {
     use super::*;
 
-    fn warning(id: &str, owner: &str) -> Identified {
-        (
-            id.into(),
-            Warning { rule: "the same text".into(), owner: owner.into(), seed: 1, seen: String::new() },
-        )
+    fn warning(id: &str, owner: &str) -> Warning {
+        Warning {
+            rule: "the same text".into(),
+            rule_id: Some(id.into()),
+            owner: owner.into(),
+            seed: 1,
+            seen: String::new(),
+        }
     }
 
     #[test]

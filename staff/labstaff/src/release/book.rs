@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::collections::btree_map::Entry;
 
-use labgrading::{Catalog, Hints, Stage};
+use labgrading::{Catalog, END_OF_CORE, Hints, Stage};
 use labrelease::Files;
 
-use lab::kit::prerequisites::{END_OF_CORE, includes, is_standard};
+use lab::kit::prerequisites::{includes, is_standard};
 
 use super::course::list;
 use super::test_functions::hidden;
@@ -61,7 +61,7 @@ pub(super) fn adapt(catalog: &Catalog, files: &mut Files) {
         for (wording, is_optional) in [(&edition.required, false), (&edition.optional, true)] {
             let is_changed = |stage: &&Stage| {
                 is_standard(&stage.id)
-                    && stage.is_further == is_optional
+                    && stage.is_optional == is_optional
                     && includes(END_OF_CORE, &stage.id) == is_optional
             };
             edition.annotate(files, &Vec::from_iter(catalog.stages.iter().filter(is_changed)), wording);
@@ -218,7 +218,7 @@ mod tests {
         let original = labrelease::student_kit::files(kit().root()).unwrap();
         let adapted = |required: &[&str]| {
             let (mut catalog, mut files) = (Catalog::load().unwrap(), original.clone());
-            catalog.stages.iter_mut().for_each(|stage| stage.is_further = !required.contains(&&*stage.id));
+            catalog.stages.iter_mut().for_each(|stage| stage.is_optional = !required.contains(&&*stage.id));
             adapt(&catalog, &mut files);
             files
         };

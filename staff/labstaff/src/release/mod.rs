@@ -24,7 +24,6 @@ use lab::os::output::Output;
 use lab::students::{is_graded, up_to_lab};
 use lab::terminal::progress::Progress;
 use lab::{Error, terminal};
-use labgrading::FullCatalog;
 use labgrading::{Catalog, Lab};
 use lablauncher::code::SOLUTION;
 use labrelease::student_kit::{self, CATALOG, COURSE_FILES, Requested, version};
@@ -218,8 +217,7 @@ fn checked_files(
     if let Some(start) = start {
         files = starting_at(catalog, kit, start, files)?;
     }
-    let full = FullCatalog::read(&catalog_text(&files))?;
-    let released = &full.catalog;
+    let released = &Catalog::read(&catalog_text(&files))?;
     let check_content = |files: &Files, as_it_is: bool| {
         let contents = Contents::of(files);
         let warning = answers::check(&detector, &contents, &requested, as_it_is)?;
@@ -255,20 +253,19 @@ fn checked_files(
         .map(|(stage, gone, all)| format!("{stage}: {gone} of {all}"));
     terminal::put(list("These stages have `todo!`s that are gone:", gone));
     terminal::put(list("Students get these added functions:", tasks::helpers(&own)));
-    describe_course(catalog, &full, start);
+    describe_course(catalog, released, start);
     eprint!("{warnings}");
     Ok(files)
 }
 
 /// Lists the hidden tests, and warns about stages that are needed but left out.
-fn describe_course(staffs: &Catalog, full: &FullCatalog, start: Option<&Lab>) {
-    let released = &full.catalog;
+fn describe_course(staffs: &Catalog, released: &Catalog, start: Option<&Lab>) {
     let hidden = Vec::from_iter(test_functions::hidden(staffs, released).iter().map(|test| test.id.as_str()));
     if !hidden.is_empty() {
         terminal::put(format_args!("These tests are hidden from students:\n  {}\n", hidden.join("\n  ")));
     }
     let given: Vec<&str> = start.into_iter().flat_map(dependencies).map(|lab| lab.id.as_str()).collect();
-    for warning in prerequisites::warnings(full, &given) {
+    for warning in prerequisites::warnings(released, &given) {
         eprintln!("warning: {warning}");
     }
 }
@@ -366,9 +363,9 @@ fn starting_at(catalog: &Catalog, kit: &Kit, start: &Lab, mut files: Files) -> R
         };
         files = student_kit::with_reference(files, root, &from, &to).map_err(unwritten)?;
     }
-    let extensions = Catalog::read_extensions(&catalog_text(&files), &start.id)?;
+    let extensions = &start.extensions;
     let stages = || catalog.stages.iter().filter(|stage| stage.lab() == start.id);
-    let required: Vec<&str> = match stages().all(|stage| stage.is_further) {
+    let required: Vec<&str> = match stages().all(|stage| stage.is_optional) {
         true => stages().filter(|stage| !extensions.contains(&stage.id)).map(|stage| &*stage.id).collect(),
         false => Vec::new(),
     };

@@ -2,15 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use lab::kit::prerequisites::standard_stages;
-use labgrading::FullCatalog;
+use labgrading::{Catalog, standard_stages};
 
 /// One warning for each stage that students must write, but that is optional or missing. `given` has the IDs of the labs
 /// that come finished.
-pub(super) fn warnings(full: &FullCatalog, given: &[&str]) -> Vec<String> {
-    let stages = &full.catalog.stages;
+pub(super) fn warnings(catalog: &Catalog, given: &[&str]) -> Vec<String> {
+    let stages = &catalog.stages;
     let required: Vec<&str> =
-        stages.iter().filter(|stage| !stage.is_further).map(|stage| stage.id.as_str()).collect();
+        stages.iter().filter(|stage| !stage.is_optional).map(|stage| stage.id.as_str()).collect();
     let mut all: BTreeSet<&str> = stages.iter().map(|stage| stage.id.as_str()).collect();
     for id in standard_stages() {
         all.insert(id);
@@ -20,7 +19,7 @@ pub(super) fn warnings(full: &FullCatalog, given: &[&str]) -> Vec<String> {
         let needing: Vec<&str> = all
             .iter()
             .copied()
-            .filter(|other| required.contains(other) && full.builds_on(other, id))
+            .filter(|other| required.contains(other) && catalog.builds_on(other, id))
             .collect();
         if !needing.is_empty() && !required.contains(&id) && !given.iter().any(|lab| id.starts_with(*lab)) {
             warnings.push(format!(
@@ -40,12 +39,12 @@ mod tests {
 
     #[test]
     fn a_stage_that_is_left_out_but_needed_is_named() {
-        let mut full = FullCatalog::read(labgrading::CATALOG_TEXT).unwrap();
+        let mut catalog = Catalog::load().unwrap();
         let mut require = |required: &str| {
-            for stage in &mut full.catalog.stages {
-                stage.is_further = !required.contains(&stage.id);
+            for stage in &mut catalog.stages {
+                stage.is_optional = !required.contains(&stage.id);
             }
-            (warnings(&full, &[]), warnings(&full, &["2"]))
+            (warnings(&catalog, &[]), warnings(&catalog, &["2"]))
         };
         assert_eq!(require("2a 2b 2c 3a"), (Vec::new(), Vec::new()));
         let (from_scratch, with_raft) = require("2a 2b 2c 2e 3a 3b 4a");

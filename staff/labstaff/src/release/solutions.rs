@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use lab::Error;
-use lab::students::{is_of_module, labs, modules};
-use labgrading::find_todos;
+use lab::students::{labs, modules};
+use labgrading::{find_todos, is_of_module};
 use laboutput::quoted;
 use labrelease::Files;
 

@@ -5,8 +5,9 @@ use std::path::Path;
 
 use lab::kit::identity::Identity;
 use lab::kit::{Kit, answers, pristine};
-use lab::students::{is_of_module, modules};
+use lab::students::modules;
 use lab::{Error, terminal};
+use labgrading::is_of_module;
 use labrelease::Files;
 use labworktree::{below, readable};
 

@@ -166,7 +166,7 @@ fn a_kit_for_lab_4_has_the_reference_of_the_labs_below_and_counts_its_stages() {
     }
     assert!(read(&kit.join("README.md")).contains("Your course starts at lab 4"));
     let catalog = labgrading::Catalog::read(&read(&kit.join("tests/catalog.toml"))).expect("it is valid");
-    let counting = catalog.stages.iter().filter(|stage| !stage.is_further).map(|stage| &*stage.id);
+    let counting = catalog.stages.iter().filter(|stage| !stage.is_optional).map(|stage| &*stage.id);
     assert_eq!(counting.collect::<Vec<_>>().join(" "), "2a 2b 2c 2d 3a 3b 4a 4b 4c");
 }
 

@@ -99,7 +99,8 @@ impl Violation {
     /// The violation as a warning from `test`, which does not own the rule.
     pub(crate) fn to_warning(&self, test: &Test, seed: u64) -> Warning {
         let owner = self.rule.charged_by(test.lab()).unwrap_or_default().to_owned();
-        Warning { rule: self.rule.to_string(), owner, seed, seen: self.seen.clone() }
+        let rule_id = self.rule.id().map(String::from);
+        Warning { rule: self.rule.to_string(), rule_id, owner, seed, seen: self.seen.clone() }
     }
 
     /// The kind of evidence. Reports with weaker evidence are shown later.

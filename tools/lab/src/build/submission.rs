@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use labgrading::{Catalog, Lab, Stage, files_under};
+use labgrading::{Catalog, Lab, Stage, files_under, is_of_module};
 
 use super::cargo::with_recovery;
 use super::command;
@@ -11,7 +11,7 @@ use crate::error::Error;
 use crate::kit::{Code, Kit, pristine};
 use crate::os::archive::Files;
 use crate::os::disk;
-use crate::students::{SourceFile, is_of_lab, is_of_module, labs, modules};
+use crate::students::{SourceFile, is_of_lab, labs, modules};
 
 /// The first lab of `sources` that does not compile, with the compiler's errors. It never uses the network.
 ///

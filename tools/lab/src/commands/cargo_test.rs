@@ -235,7 +235,7 @@ mod tests {
         let mut catalog = sample_catalog();
         assert_eq!(stages(&catalog, ""), "2a 2b 2c 2d 3a 3b");
         for stage in &mut catalog.stages {
-            stage.is_further = stage.id == "2d" || (stage.is_further && stage.lab() != "4");
+            stage.is_optional = stage.id == "2d" || (stage.is_optional && stage.lab() != "4");
         }
         assert_eq!(stages(&catalog, "--quiet"), "2a 2b 2c 3a 3b 4a 4b 4c");
         assert_eq!(stages(&catalog, "--list --format terse"), "2a 2b 2c 3a 3b 4a 4b 4c");

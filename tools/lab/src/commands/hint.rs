@@ -6,7 +6,6 @@ use labgrading::{Catalog, Evidence, HintLevels, Hints, Test};
 
 use crate::error::Error;
 use crate::kit::prerequisites::includes;
-use crate::kit::tasks::{owning_task, task_order};
 use crate::kit::{Code, Kit, answers, chapters, hints};
 use crate::run::compile_error;
 use crate::run::next_step::{
@@ -129,7 +128,7 @@ pub(super) fn next(
         write_note(kit, SHOWN, &shown)?;
         if *is_task {
             return Ok(if is_exhausted {
-                text + &offer_answer(kit, test.stage(), owning_task(test))
+                text + &offer_answer(kit, test.stage(), test.owning_task)
             } else {
                 text
             });
@@ -152,7 +151,7 @@ pub(super) fn next(
     };
     let of_its_task = task_of(catalog, last, test);
     if let (Some(task), Some(Topic { subject, .. })) =
-        (owning_task(of_its_task), of_task(hints()?, of_its_task))
+        (of_its_task.owning_task, of_task(hints()?, of_its_task))
     {
         rest += &match interface {
             Interface::Command => {
@@ -186,14 +185,14 @@ fn offer_answer(kit: &Kit, stage: &str, task: Option<u32>) -> String {
 fn find<'a>(catalog: &'a Catalog, last: &SavedGrades, name: &str) -> Option<Request<'a>> {
     let of_stage = || catalog.tests.iter().filter(|test| test.stage() == name);
     let is_of_task =
-        |test: &&Test| owning_task(test).is_some_and(|task| name == format!("{}::task_{task}", test.stage()));
+        |test: &&Test| test.owning_task.is_some_and(|task| name == format!("{}::task_{task}", test.stage()));
     (catalog.test(name).map(Request::Test))
         .or_else(|| catalog.tests.iter().find(is_of_task).map(Request::Task))
         .or_else(|| choose(catalog, last, of_stage()).map(Request::Obstacle))
         .or_else(|| {
             of_stage()
                 .filter(|test| last.is_open(&test.id))
-                .min_by_key(|test| task_order(test))
+                .min_by_key(|test| test.task_order())
                 .map(Request::Obstacle)
         })
         .or_else(|| of_stage().next().map(Request::Test))
@@ -307,7 +306,7 @@ fn violates(last: &SavedGrades, test: &Test, rule: &str) -> bool {
 }
 
 fn of_task(hints: &Hints, test: &Test) -> Option<Topic> {
-    let task = owning_task(test)?;
+    let task = test.owning_task?;
     let levels = hints.of_task(test.stage(), task)?.clone();
     Some(Topic { subject: format!("task {task} of {}", test.stage().to_uppercase()), levels, is_task: true })
 }

@@ -6,7 +6,6 @@ use std::path::Path;
 use labgrading::{Stage, Test};
 
 use crate::error::Error;
-use crate::kit::tasks::owning_task;
 use crate::kit::{FIRST_PAGE, Kit};
 
 /// The heading of the first task, which the book's first page teaches.
@@ -46,7 +45,7 @@ pub(crate) fn causes_link(kit: &Kit, stage: &Stage) -> Option<String> {
 /// The section of a test's task or, if it has no task, its description among the stage's rules.
 pub(crate) fn passage(kit: &Kit, stage: &Stage, test: &Test, purpose: Purpose) -> Result<Passage, Error> {
     let rules = rules_page(kit, stage);
-    let page = Path::new(match (&*stage.id, owning_task(test)) {
+    let page = Path::new(match (&*stage.id, test.owning_task) {
         ("2a", Some(1)) => FIRST_PAGE,
         (_, None) => &rules,
         _ => &stage.chapter,
@@ -65,11 +64,11 @@ fn find(page: String, test: &Test, purpose: Purpose) -> Passage {
     let line_at = |from: usize, start: &str| page[from..].find(&format!("\n{start}")).map(|at| from + at + 1);
     let marker = line_at(0, &format!("<!-- teaches {} -->", test.id)).filter(|_| purpose == Purpose::Rule);
     let marked = marker.and_then(|marker| Some(page[..marker].rfind("\n##")? + 1));
-    if let Some(start) = marked.or_else(|| line_at(0, &format!("## Task {}:", owning_task(test)?))) {
+    if let Some(start) = marked.or_else(|| line_at(0, &format!("## Task {}:", test.owning_task?))) {
         let end = line_at(start, "## ").unwrap_or(page.len());
         return Passage { markdown: page[start..end].into(), start: 0 };
     }
-    let start = match owning_task(test) {
+    let start = match test.owning_task {
         Some(_) => line_at(0, FIRST_TASK),
         None => line_at(0, TESTS).map(|heading| {
             let section = &page[heading..line_at(heading, "## ").unwrap_or(page.len())];
@@ -126,7 +125,7 @@ mod tests {
             let Passage { markdown, start } =
                 passage(&kit, catalog.stage(test.stage()).unwrap(), test, Purpose::Task).unwrap();
             let (id, top) = (&test.id, &markdown[start..]);
-            let is_right = match owning_task(test) {
+            let is_right = match test.owning_task {
                 Some(1) if test.stage() == "2a" => top.starts_with(FIRST_TASK),
                 Some(task) => top.starts_with(&format!("## Task {task}:")),
                 None if top.starts_with("- ") => {

@@ -15,7 +15,6 @@ pub mod pristine;
 #[doc(hidden)]
 pub mod sources;
 mod succession;
-pub mod tasks;
 pub mod todos;
 pub mod ungraded;
 
@@ -27,14 +26,14 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use labgrading::text::{Encoding, decode};
-use labgrading::{Catalog, Hints, Lab, Test, source_hash, sources_under};
+use labgrading::{Catalog, Hints, Lab, Test, is_of_module, source_hash, sources_under};
 use laboutput::quoted;
 
 use crate::error::Error;
 use crate::lint::{self, MisnamedFiles};
 use crate::os::output::Output;
 use crate::os::sandbox::Sandbox;
-use crate::students::{SourceFile, is_graded, is_of_module, up_to_lab};
+use crate::students::{SourceFile, is_graded, up_to_lab};
 
 /// The book's first page, relative to the kit.
 pub(crate) const FIRST_PAGE: &str = "handouts/src/about.md";

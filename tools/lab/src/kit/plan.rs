@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
+use labgrading::is_of_module;
+
 use crate::kit::{answers, checksums};
 use crate::os::archive::Files;
-use crate::students::{is_of_module, is_students, modules};
+use crate::students::{is_students, modules};
 
 /// The effect of an update on the files in a kit's folder.
 #[derive(Default)]

@@ -1,14 +1,8 @@
 //! Which stages build on which. The book's order does not say: lab 4 comes after 2F, but does not need it.
 
-use crate::students::full_catalog;
+use labgrading::standard_stages;
 
-/// The last stage of the core: the stages that the standard course requires.
-pub const END_OF_CORE: &str = labgrading::END_OF_CORE;
-
-/// The IDs of the kit's own stages, each after those that it builds on.
-pub fn standard_stages() -> impl Iterator<Item = &'static str> {
-    labgrading::standard_stages()
-}
+use crate::students;
 
 /// False for a stage that a course has added.
 pub fn is_standard(stage: &str) -> bool {
@@ -17,7 +11,7 @@ pub fn is_standard(stage: &str) -> bool {
 
 /// True if `stage` builds on `earlier`, directly or not, according to the kit's catalogue.
 pub fn builds_on(stage: &str, earlier: &str) -> bool {
-    full_catalog().builds_on(stage, earlier)
+    students::valid().builds_on(stage, earlier)
 }
 
 /// True if `other` has been written by the end of `stage`.

@@ -3,11 +3,11 @@
 //! Identities alone are not enough: early kits have none, and an instructor can forget an option for a later release.
 //! The contents of the two kits are therefore compared as well.
 
-use labgrading::{Catalog, bytes_hash, find_todos};
+use labgrading::{Catalog, bytes_hash, find_todos, is_of_module};
 
 use crate::kit::identity::{Course, Identity};
 use crate::os::archive::Files;
-use crate::students::{is_of_module, modules};
+use crate::students::modules;
 
 pub(crate) const CATALOG: &str = "tests/catalog.toml";
 

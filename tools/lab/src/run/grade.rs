@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 use crate::kit::Kit;
-use crate::kit::tasks::due_task;
 use crate::run::process::TestRun;
 use crate::run::traces::{self, PackedTrace};
 
@@ -102,15 +101,6 @@ impl Grade {
         &self.run.warnings
     }
 
-    /// The [warnings](Grade::warnings), each after the ID of its rule, or the text of a rule that has none.
-    #[doc(hidden)]
-    pub fn identified_warnings(&self) -> Vec<(String, Warning)> {
-        let identify = |(rule, warning): (&Option<String>, &Warning)| {
-            (rule.as_ref().unwrap_or(&warning.rule).clone(), warning.clone())
-        };
-        self.run.warning_rules.iter().zip(&self.run.warnings).map(identify).collect()
-    }
-
     /// The resources that the test's process used, if [`Usage::VARIABLE`] was set.
     #[doc(hidden)]
     pub fn usage(&self) -> Option<Usage> {
@@ -158,7 +148,7 @@ impl Grades {
                 let earlier = std::mem::replace(&mut grade.run, other.run);
                 grade.run.seeds.splice(0..0, earlier.seeds);
                 // Later seeds may be hidden, so they add no warnings.
-                (grade.run.warnings, grade.run.warning_rules) = (earlier.warnings, earlier.warning_rules);
+                grade.run.warnings = earlier.warnings;
             }
         }
     }
@@ -247,5 +237,5 @@ pub(crate) fn is_more_specific(grade: &Grade, other: &Grade) -> bool {
 /// Rule violations come before timeouts.
 pub(crate) fn rank<'a>(test: &'a Test, failure: &FailureReport) -> (bool, &'a str, u32, Evidence) {
     let names_line = failure.evidence == Evidence::Line;
-    (!names_line, test.stage(), due_task(test).unwrap_or(u32::MAX), failure.evidence)
+    (!names_line, test.stage(), test.due_task().unwrap_or(u32::MAX), failure.evidence)
 }

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use labgrading::{
     Class, Evidence, FailureReport, Outcome, Record, RunRequest, SeedRange, Test, Usage, Warning, early_exit,
-    parse_attachment, parse_record,
+    parse_record,
 };
 use labtrace::TraceFile;
 use labtrace::report::{Report, SectionKind};
@@ -74,8 +74,6 @@ pub(crate) struct TestRun {
     pub(crate) printed: Vec<String>,
     /// The violations of rules that other tests own.
     pub(crate) warnings: Vec<Warning>,
-    /// The ID of each warning's rule, unless that is a course's own.
-    pub(crate) warning_rules: Vec<Option<String>>,
     /// The verdict.
     pub(crate) outcome: Outcome,
     /// The report from which a failure's text was rendered.
@@ -110,7 +108,6 @@ impl TestRun {
             seeds,
             printed,
             warnings: Vec::new(),
-            warning_rules: Vec::new(),
             report: None,
             outcome,
             has_died: false,
@@ -256,12 +253,7 @@ fn complete(report: &mut Report, test: &Test, binaries: &Binaries, printed: &[St
 
 /// A piece of output from a test process.
 enum ProcessOutput {
-    Record(Record),
-    /// The attachment of the preceding warning.
-    WarningRule(Option<String>),
-    /// The attachment of the preceding verdict.
-    Report(Option<Box<Report>>),
-    Usage(Usage),
+    Record(Record<Report>),
     /// A line that is not a record.
     Printed(String),
     /// The process's entire standard error output.
@@ -283,23 +275,15 @@ fn listen(nonce: String, output: ChildStdout, errors: ChildStderr) -> Receiver<P
             }
             let line = String::from_utf8_lossy(&bytes).trim_end_matches(['\n', '\r']).to_owned();
             bytes.clear();
-            let record = parse_record(&nonce, &line);
-            let attachment = match record {
-                Some(Record::Warning(_)) => Some(ProcessOutput::WarningRule(parse_attachment(&nonce, &line))),
-                Some(Record::Finished { .. }) => Some(ProcessOutput::Report(parse_attachment(&nonce, &line))),
-                _ => None,
-            };
-            let record = record.map(ProcessOutput::Record);
-            let received = match record.or_else(|| Usage::from_line(&nonce, &line).map(ProcessOutput::Usage))
-            {
-                Some(output) => output,
+            let received = match parse_record(&nonce, &line) {
+                Some(record) => ProcessOutput::Record(record),
                 None if printed > PRINTED_MAX => continue,
                 None => {
                     printed += line.len() as u64;
                     ProcessOutput::Printed(line)
                 }
             };
-            if [received].into_iter().chain(attachment).any(|output| sender.send(output).is_err()) {
+            if sender.send(received).is_err() {
                 return;
             }
         }
@@ -339,9 +323,6 @@ fn read_records(
             Ok(ProcessOutput::Printed(line)) if is_running && !line.is_empty() => run.printed.push(line),
             Ok(ProcessOutput::Printed(_)) => {}
             Ok(ProcessOutput::Errors(text)) => errors = text,
-            Ok(ProcessOutput::Usage(usage)) => run.usage = Some(usage),
-            Ok(ProcessOutput::WarningRule(rule)) => run.warning_rules.push(rule),
-            Ok(ProcessOutput::Report(report)) => run.report = report.map(|report| *report),
             Ok(ProcessOutput::Record(record)) => {
                 is_running = !matches!(record, Record::Finished { .. });
                 match record {
@@ -357,7 +338,9 @@ fn read_records(
                             after_seed();
                         }
                     }
-                    Record::Finished { outcome, source } => {
+                    Record::Finished { outcome, source, report, usage } => {
+                        run.report = report.map(|report| *report);
+                        run.usage = usage;
                         next_trace.take().into_iter().for_each(|file| run.add_trace(&file));
                         verdict = Some((outcome, source));
                     }
@@ -462,7 +445,12 @@ mod tests {
         print("");
         record(Record::Trace { file: String::new() });
         print("test result: ok.");
-        record(Record::Finished { outcome: Outcome::Passed, source: "hash".into() });
+        record(Record::Finished {
+            outcome: Outcome::Passed,
+            source: "hash".into(),
+            report: None,
+            usage: None,
+        });
         print("ok");
         drop(sender);
         let catalog = sample_catalog();

@@ -156,7 +156,7 @@ impl SavedGrades {
 
     /// True if the stage counts: it is required, or it has been graded.
     pub(crate) fn counts(&self, stage: &Stage) -> bool {
-        !stage.is_further || self.of_stage(&stage.id).next().is_some()
+        !stage.is_optional || self.of_stage(&stage.id).next().is_some()
     }
 
     /// The grades of a stage's tests.

@@ -7,7 +7,6 @@ use labgrading::{Catalog, Class, Stage, Test};
 
 use super::grades::some;
 use super::watch::{WatchBody, WatchScreen};
-use crate::kit::tasks::owning_task;
 use crate::run::saved_grades::SavedGrades;
 use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, clipped, fitted, painted, wrapped};
 
@@ -71,9 +70,10 @@ impl Dashboard<'_> {
         let grades = &self.screen.expected;
         let all = Vec::from_iter(self.catalog.tests_of(&stage.id).filter(|test| grades.is_judged(&test.id)));
         let passed = Vec::from_iter(all.iter().copied().filter(|test| grades.has_passed(&test.id)));
-        let current = self.screen.task.filter(|test| test.stage() == stage.id).and_then(owning_task);
+        let current =
+            self.screen.task.filter(|test| test.stage() == stage.id).and_then(|test| test.owning_task);
         let mark = |task| {
-            let mut tests = all.iter().filter(|test| test.is_checkpoint && owning_task(test) == Some(task));
+            let mut tests = all.iter().filter(|test| test.is_checkpoint && test.owning_task == Some(task));
             if current == Some(task) {
                 '>'
             } else if tests.all(|test| test.task > Some(task) || !grades.is_open(&test.id)) {
@@ -83,7 +83,7 @@ impl Dashboard<'_> {
             }
         };
         let bar = String::from_iter(
-            BTreeSet::from_iter(all.iter().filter_map(|test| owning_task(test))).into_iter().map(mark),
+            BTreeSet::from_iter(all.iter().filter_map(|test| test.owning_task)).into_iter().map(mark),
         );
         let task = current.map_or("tasks".into(), |task| format!("task {task} of {}", bar.len()));
         let [scored, possible] =
@@ -125,7 +125,7 @@ pub(crate) fn list_row(test: &Test, saved: &SavedGrades, has_cursor: bool) -> St
         Some(Some(Class::NotJudged)) => "-",
         Some(_) => "FAIL",
     };
-    let task = owning_task(test).map(|task| format!("task {task}: ")).unwrap_or_default();
+    let task = test.owning_task.map(|task| format!("task {task}: ")).unwrap_or_default();
     format!(
         "{} {result:<4}  {:<26} {task}{}\n",
         if has_cursor { '>' } else { ' ' },

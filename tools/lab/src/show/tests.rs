@@ -76,7 +76,6 @@ fn run(id: &str, outcome: Outcome) -> TestRun {
         seeds: vec![seed],
         printed: Vec::new(),
         warnings: Vec::new(),
-        warning_rules: Vec::new(),
         report: None,
         outcome,
         has_died: false,
@@ -184,6 +183,7 @@ fn many_failures_fold_the_passed_tests_and_report_the_costliest_cause() {
 fn each_rule_gets_one_warning_and_costs_no_points() {
     let catalog = sample_catalog();
     let warning = |rule: &str, owner: &str, seen: &str| Warning {
+        rule_id: None,
         rule: rule.into(),
         owner: owner.into(),
         seed: 2,

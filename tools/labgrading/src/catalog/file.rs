@@ -10,7 +10,7 @@ use serde::Deserialize;
 use toml::Spanned;
 
 use super::policy::{Faults, Precautions};
-use super::{Catalog, FullCatalog, Lab, Policy, Requirement, Scope, Stage, Test, lab_of, released};
+use super::{Catalog, Lab, Policy, Requirement, Scope, Stage, Test, lab_of, released};
 
 /// An error in the catalogue, and the line that contains it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,9 +75,10 @@ struct LabEntry {
 }
 
 impl From<LabEntry> for Lab {
-    fn from(LabEntry { id, title, package, files, builds_on, .. }: LabEntry) -> Lab {
+    fn from(LabEntry { id, title, package, files, builds_on, extensions }: LabEntry) -> Lab {
         let modules = files.iter().map(|file| file.trim_end_matches(".rs").to_owned()).collect();
-        Lab { id, title, package, modules, builds_on: builds_on.map(Spanned::into_inner) }
+        let extensions = extensions.unwrap_or_else(|| released::extensions(&id));
+        Lab { id, title, package, modules, builds_on: builds_on.map(Spanned::into_inner), extensions }
     }
 }
 
@@ -142,51 +143,36 @@ struct TestEntry {
 ///
 /// The first error: the text is not TOML; a field is missing, unknown or of the wrong type; a name is a duplicate or
 /// not a valid function name; a test has no seeds; tasks and checkpoints do not match; or a prerequisite is unknown.
-pub(super) fn parse(text: &str) -> Result<FullCatalog, CatalogError> {
+pub(super) fn parse(text: &str) -> Result<Catalog, CatalogError> {
     let file: File = toml::from_str(text).map_err(|error| {
         CatalogError::at(text, error.span().unwrap_or_default(), error.message().to_owned())
     })?;
-    let mut extensions = BTreeMap::new();
-    for lab in file.lab.iter().flatten() {
-        if let Some(stages) = &lab.extensions {
-            extensions.insert(lab.id.clone(), stages.clone());
-        }
-    }
     let labs = file.lab.map_or_else(|| Ok(released::labs()), |entries| labs(text, entries))?;
-    let mut full = FullCatalog {
-        catalog: Catalog { policy: file.policy, labs, stages: Vec::new(), tests: Vec::new() },
-        extensions,
-        prerequisites: prerequisites(text, &file.stage)?,
-        owning_tasks: BTreeMap::new(),
-        faults: BTreeMap::new(),
-        precautions: BTreeMap::new(),
-    };
-    for stage in file.stage {
+    let prerequisites = prerequisites(text, &file.stage)?;
+    let mut catalog = Catalog { policy: file.policy, labs, stages: Vec::new(), tests: Vec::new() };
+    for (stage, prerequisites) in file.stage.into_iter().zip(prerequisites) {
         let precautions = stage.checkpoint_precautions.or(file.checkpoint_defaults.precautions);
         for entry in &stage.checkpoints {
             let defaults = Defaults { precautions, ..file.checkpoint_defaults };
-            entry.add_to(&mut full, text, defaults, stage.id.get_ref(), true)?;
+            entry.add_to(&mut catalog, text, defaults, stage.id.get_ref(), true)?;
         }
         for entry in &stage.tests {
-            entry.add_to(&mut full, text, stage.defaults, stage.id.get_ref(), false)?;
+            entry.add_to(&mut catalog, text, stage.defaults, stage.id.get_ref(), false)?;
         }
         stage.check_owning_tasks(text)?;
         let place = stage.id.span();
         let mistake = |mistake| CatalogError::at(text, place, mistake);
-        let stage = stage.of(&full.catalog.labs).map_err(mistake.clone())?;
-        if let Some(task) = task_without_test(&full.catalog, &stage.id) {
+        let stage = stage.of(&catalog.labs, prerequisites).map_err(mistake.clone())?;
+        if let Some(task) = task_without_test(&catalog, &stage.id) {
             return Err(mistake(format!("no test passes after task {task}")));
         }
-        full.catalog.stages.push(stage);
+        catalog.stages.push(stage);
     }
-    Ok(full)
+    Ok(catalog)
 }
 
 /// For each stage, all that it builds on. A course may have deleted one of the kit's own stages that another one names.
-fn prerequisites(
-    text: &str,
-    stages: &[StageEntry],
-) -> Result<BTreeMap<String, BTreeSet<String>>, CatalogError> {
+fn prerequisites(text: &str, stages: &[StageEntry]) -> Result<Vec<BTreeSet<String>>, CatalogError> {
     let mut known: BTreeSet<&str> = released::standard_stages().collect();
     known.extend(stages.iter().map(|stage| stage.id.get_ref().as_str()));
     let mut direct: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
@@ -201,7 +187,7 @@ fn prerequisites(
         }
         direct.insert(stage.id.get_ref(), names.iter().map(|name| name.get_ref().as_str()).collect());
     }
-    let mut all = BTreeMap::new();
+    let mut all = Vec::new();
     for StageEntry { id, .. } in stages {
         let mut found = BTreeSet::new();
         let mut pending = direct[id.get_ref().as_str()].clone();
@@ -214,7 +200,7 @@ fn prerequisites(
             let mistake = "this stage builds on itself; check `builds_on` here and in its prerequisites";
             return Err(CatalogError::at(text, id.span(), mistake.into()));
         }
-        all.insert(id.get_ref().clone(), found);
+        all.push(found);
     }
     Ok(all)
 }
@@ -257,7 +243,7 @@ impl StageEntry {
     }
 
     /// Validates the entry and converts it to a stage. A stage's id begins with its lab's id.
-    fn of(self, labs: &[Lab]) -> Result<Stage, String> {
+    fn of(self, labs: &[Lab], prerequisites: BTreeSet<String>) -> Result<Stage, String> {
         let StageEntry { id, title, chapter, file, binary, package, optional, scope, requires, .. } = self;
         let id = id.into_inner();
         let Some(lab) = labs.iter().find(|lab| lab.id == lab_of(&id)) else {
@@ -273,7 +259,18 @@ impl StageEntry {
         if let Some(wrong) = requires.iter().find(|requirement| !requirement.flag.split("::").all(is_name)) {
             return Err(format!("the flag '{}' is not the path of a constant", wrong.flag));
         }
-        Ok(Stage { id, title, chapter, file, binary, package, is_further: optional, scope, requires })
+        Ok(Stage {
+            id,
+            title,
+            chapter,
+            file,
+            binary,
+            package,
+            is_optional: optional,
+            prerequisites,
+            scope,
+            requires,
+        })
     }
 }
 
@@ -281,13 +278,17 @@ impl TestEntry {
     /// Adds the test to a catalogue, using `defaults` for any fields that the entry omits.
     fn add_to(
         &self,
-        full: &mut FullCatalog,
+        catalog: &mut Catalog,
         text: &str,
         defaults: Defaults,
         stage: &str,
         is_checkpoint: bool,
     ) -> Result<(), CatalogError> {
         let name = self.name.get_ref();
+        let is_lowest_lab = catalog.up_to_lab(lab_of(stage)).len() == 1;
+        let usual_faults =
+            if is_checkpoint && is_lowest_lab { Faults::Scripted } else { released::faults(stage, name) };
+        let precautions = self.precautions.or(defaults.precautions);
         let test = Test {
             id: format!("{stage}::{name}"),
             title: self.title.clone(),
@@ -297,20 +298,14 @@ impl TestEntry {
             step_limit: self.step_limit.unwrap_or(defaults.step_limit),
             is_checkpoint,
             task: self.task,
+            owning_task: self.belongs_to.or(self.task),
+            faults: self.faults.unwrap_or(usual_faults),
+            precautions: precautions.unwrap_or_else(|| released::precautions(stage, name)),
         };
-        if let Some(mistake) = mistake_in(&test, &full.catalog) {
+        if let Some(mistake) = mistake_in(&test, catalog) {
             return Err(CatalogError::at(text, self.name.span(), mistake));
         }
-        if let Some(task) = self.belongs_to {
-            full.owning_tasks.insert(test.id.clone(), task);
-        }
-        if let Some(faults) = self.faults {
-            full.faults.insert(test.id.clone(), faults);
-        }
-        let precautions = self.precautions.or(defaults.precautions);
-        let precautions = precautions.unwrap_or_else(|| released::precautions(stage, name));
-        full.precautions.insert(test.id.clone(), precautions);
-        full.catalog.tests.push(test);
+        catalog.tests.push(test);
         Ok(())
     }
 }
@@ -342,7 +337,7 @@ fn task_without_test(catalog: &Catalog, stage: &str) -> Option<u32> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Catalog, CatalogError, FullCatalog, Precautions, Scope, released};
+    use super::{Catalog, CatalogError, Precautions, Scope, released};
 
     fn parse(text: &str) -> Result<Catalog, CatalogError> {
         Catalog::read(text)
@@ -371,9 +366,9 @@ tests = [
             STAGE.replace("task = 1 }", &more) + "]"
         };
         let text = with("task = 1, belongs_to = 2");
-        let full = FullCatalog::read(&text).unwrap();
-        let test = full.catalog.test("2a::c").unwrap();
-        assert_eq!((test.task, full.owning_task(test)), (Some(1), Some(2)));
+        let catalog = parse(&text).unwrap();
+        let test = catalog.test("2a::c").unwrap();
+        assert_eq!((test.task, test.owning_task), (Some(1), Some(2)));
         for fields in ["task = 1, belongs_to = 3", "task = 3, belongs_to = 1"] {
             assert!(parse(&with(fields)).unwrap_err().message.contains("a checkpoint with `task = 3`"));
         }
@@ -424,7 +419,7 @@ tests = [
         known[1].modules.retain(|module| module != "labkv/src/lock");
         assert_eq!(catalog.labs, known, "those kits had no lock");
         assert_eq!(catalog.stages[0].package, "harness");
-        assert!(!catalog.stages[0].is_further);
+        assert!(!catalog.stages[0].is_optional);
     }
 
     #[test]
@@ -477,7 +472,7 @@ tests = [
         let extensions = |id: &str, field: &str| {
             let lab = format!("[[lab]]\nid = \"{id}\"\ntitle = \"\"\ncrate = \"\"\nfiles = []\n{field}");
             let raft = "[[lab]]\nid = \"2\"\ntitle = \"\"\ncrate = \"\"\nfiles = []\n";
-            Catalog::read_extensions(&format!("{STAGE}]\n{raft}{lab}"), id).unwrap().join(" ")
+            parse(&format!("{STAGE}]\n{raft}{lab}")).unwrap().lab(id).unwrap().extensions.join(" ")
         };
         assert_eq!(extensions("9", "extensions = [\"9b\"]"), "9b");
         assert_eq!(extensions("9", ""), "");
@@ -493,8 +488,8 @@ tests = [
             for (id, field) in stages {
                 text += &format!("[[stage]]{}]\n{field}\n", stage.replace("\"2a\"", &format!("\"{id}\"")));
             }
-            let full = FullCatalog::read(&text).map_err(|error| error.message)?;
-            let all: Vec<String> = full.prerequisites[stages[0].0].iter().cloned().collect();
+            let catalog = parse(&text).map_err(|error| error.message)?;
+            let all: Vec<String> = catalog.stages[0].prerequisites.iter().cloned().collect();
             Ok::<_, String>(all.join(" "))
         };
         assert_eq!(needs(&[("3c", "")]).unwrap(), "2a 2b 2c 2d 2e 3a 3b");
@@ -552,13 +547,8 @@ tests = [
                     {{ name = "speed", title = "", precautions = "enforce" }},
                 ]"#
             );
-            Vec::from_iter(
-                FullCatalog::read(&text)
-                    .unwrap()
-                    .precautions
-                    .into_values()
-                    .map(|setting| setting == Precautions::Warn),
-            )
+            let tests = parse(&text).unwrap().tests;
+            tests.iter().map(|test| test.precautions == Precautions::Warn).collect::<Vec<bool>>()
         };
         assert_eq!(settings(""), [true, false, false]);
         assert_eq!(settings(r#", precautions = "warn""#), [true, true, false]);

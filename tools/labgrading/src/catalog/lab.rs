@@ -15,6 +15,8 @@ pub struct Lab {
     pub modules: Vec<String>,
     /// The lab that this one builds on, if any.
     pub builds_on: Option<String>,
+    /// The stages that stay optional in a course that starts at this lab. The course may have deleted some of them.
+    pub extensions: Vec<String>,
 }
 
 impl Lab {

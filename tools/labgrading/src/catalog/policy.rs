@@ -30,7 +30,7 @@ pub enum Credit {
 }
 
 /// What a test does about a missing save that has caused no harm yet.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Precautions {
@@ -42,7 +42,7 @@ pub enum Precautions {
 }
 
 /// The faults in a test. The quiz chooses its runs by them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Faults {

@@ -1,7 +1,7 @@
 //! Defaults for catalogues from earlier releases, which omit settings that used to be built into the kit.
 
 use super::lab::Lab;
-use super::policy::Precautions;
+use super::policy::{Faults, Precautions};
 use super::stage::{Requirement, Scope};
 
 /// Each of the kit's own stages, with its default `builds_on`. Every stage is listed after those.
@@ -52,6 +52,7 @@ pub(super) fn labs() -> Vec<Lab> {
         package: package.into(),
         modules: modules.iter().map(|module| format!("{package}/src/{module}")).collect(),
         builds_on: builds_on.map(Into::into),
+        extensions: Vec::new(),
     };
     vec![
         lab("2", "Raft", "labraft", &["raft"], None),
@@ -99,4 +100,28 @@ pub(super) fn precautions(stage: &str, name: &str) -> Precautions {
         .filter_map(|line| line.strip_prefix(stage)?.strip_prefix(' '))
         .flat_map(|names| names.split(' '));
     if names.any(|listed| listed == name) { Precautions::Warn } else { Precautions::Enforce }
+}
+
+/// The tests that inject no fault.
+const HEALTHY_TESTS: [&str; 9] = [
+    "2a::initial_election",
+    "2a::quiet_cluster",
+    "2b::basic_agree",
+    "2b::concurrent_starts",
+    "2d::snapshot_basic",
+    "3a::basic",
+    "3a::concurrent",
+    "3b::snapshot_size",
+    "3b::speed",
+];
+
+/// The faults of a test that states none, and that is no checkpoint of the lowest lab.
+pub(super) fn faults(stage: &str, name: &str) -> Faults {
+    if name == "random_peers" {
+        Faults::Scripted
+    } else if HEALTHY_TESTS.contains(&format!("{stage}::{name}").as_str()) {
+        Faults::None
+    } else {
+        Faults::Injected
+    }
 }

@@ -1,5 +1,7 @@
 //! A stage: the tests of one chapter, and what the harness needs to run them.
 
+use std::collections::BTreeSet;
+
 use serde::Deserialize;
 
 use super::lab::lab_of;
@@ -21,7 +23,9 @@ pub struct Stage {
     pub package: String,
     /// True for an optional stage: unless it is requested by name, it is neither built nor graded, and its points do
     /// not count.
-    pub is_further: bool,
+    pub is_optional: bool,
+    /// The IDs of all stages that it builds on, directly or not.
+    pub prerequisites: BTreeSet<String>,
     /// How much of Raft its tests may check.
     pub scope: Scope,
     /// Code that must exist; otherwise the stage is reported as not started.

@@ -5,7 +5,6 @@ use std::fs;
 use lab::Error;
 use lab::kit::Kit;
 use lab::kit::answers::Model;
-use lab::kit::tasks::due_task;
 use labgrading::{Catalog, Test};
 use labstaff::class::released_text;
 use labstaff::stderr::{folded, say};
@@ -89,7 +88,7 @@ impl<'a> Sources<'a> {
             "green" => {
                 let (stage, task) = rest.split_once(' ').ok_or_else(unknown)?;
                 let task = task.parse().map_err(|_| unknown())?;
-                let green = self.rules(stage).into_iter().filter(|test| due_task(test) == Some(task));
+                let green = self.rules(stage).into_iter().filter(|test| test.due_task() == Some(task));
                 Ok(green.map(|test| format!("`{}`", test.id)).collect::<Vec<_>>().join(", "))
             }
             "moment" => {

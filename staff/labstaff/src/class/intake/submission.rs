@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use lab::Error;
 use lab::commands::submit::MANIFEST;
 use lab::kit::Kit;
-use lab::students::{is_of_module, is_students, labs, modules};
-use labgrading::bytes_hash;
+use lab::students::{is_students, labs, modules};
+use labgrading::{bytes_hash, is_of_module};
 
 use super::files::{GradedFile, Ignored, split};
 use super::{branches, extract, unpack};

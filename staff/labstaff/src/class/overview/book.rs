@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use lab::kit::tasks::owning_task;
 use labgrading::{Catalog, Hints, Test};
 use labrelease::student_kit::for_students;
 
@@ -46,7 +45,7 @@ impl<'a> Book<'a> {
         let stage = self.catalog.stage(test.stage())?;
         let (id, page) = (stage.id.to_uppercase(), file_name(Path::new(&stage.chapter)));
         let sections = self.sections(&page);
-        let Some(task) = owning_task(test) else {
+        let Some(task) = test.owning_task else {
             return Some(Section {
                 title: format!("{id}: {}", stage.title),
                 page,

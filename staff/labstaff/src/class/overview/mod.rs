@@ -9,8 +9,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lab::kit::tasks::{owning_task, task_order};
-use labgrading::Class;
+use labgrading::{Class, Test};
 
 pub(crate) use self::book::Book;
 pub(super) use self::page::is_page;
@@ -147,7 +146,7 @@ impl<'a> Overview<'a> {
         let failures = losses.iter().flat_map(|loss| &loss.tests).map(|(score, _)| *score);
         let order = |score: &&Score| {
             let test = self.book.catalog.test(&score.id);
-            (self.position(score).0, test.map_or((u32::MAX, false), task_order))
+            (self.position(score).0, test.map_or((u32::MAX, false), Test::task_order))
         };
         let Some(first) = failures.min_by_key(order) else {
             let outcome = if is_built { PASSES } else { "a later lab does not compile" };
@@ -181,6 +180,9 @@ impl<'a> Overview<'a> {
     fn position(&self, score: &Score) -> (usize, u32) {
         let catalog = self.book.catalog;
         let stage = catalog.stages.iter().position(|stage| stage.id == score.stage());
-        (stage.unwrap_or(usize::MAX), catalog.test(&score.id).and_then(owning_task).unwrap_or(u32::MAX))
+        (
+            stage.unwrap_or(usize::MAX),
+            catalog.test(&score.id).and_then(|test| test.owning_task).unwrap_or(u32::MAX),
+        )
     }
 }

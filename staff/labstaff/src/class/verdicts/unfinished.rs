@@ -1,6 +1,5 @@
 //! Finds the first task that a submission has not finished.
 
-use lab::kit::tasks::{owning_task, task_order};
 use lab::run::grade::Grades;
 use lab::students::is_graded;
 use labgrading::{Class, Unwritten};
@@ -34,8 +33,8 @@ impl Unfinished {
         let next = stages.find_map(|grades| {
             let judged = grades.iter().filter(|grade| grade.is_judged());
             let failed =
-                judged.filter_map(|grade| Some((owning_task(&grade.test)?, &grade.test, grade.failure()?)));
-            let (number, test, failure) = failed.min_by_key(|(_, test, _)| task_order(test))?;
+                judged.filter_map(|grade| Some((grade.test.owning_task?, &grade.test, grade.failure()?)));
+            let (number, test, failure) = failed.min_by_key(|(_, test, _)| test.task_order())?;
             let mut todos = Vec::new();
             let mut instruction = None;
             if let Some(todo) = Unwritten::parse(&failure.summary) {

@@ -103,10 +103,10 @@ fn further_run(
     };
     let (rerun, _) =
         repeat(RunSpec { scenario, test, ..run }, config, recorded.clone(), Inspection::default());
-    let is_further = |other: &Violation| {
+    let is_optional = |other: &Violation| {
         test_steps(&rerun) > test_steps(recorded) || (other.at > violation.at && other.rule != violation.rule)
     };
-    let got_further = rerun.outcome.as_ref().err().is_none_or(is_further);
+    let got_further = rerun.outcome.as_ref().err().is_none_or(is_optional);
     rerun.trace.filter(|_| got_further)
 }
 

@@ -22,7 +22,6 @@ use labrpc::is_std_seeded;
 
 use self::medians::{Exceeded, exceeded};
 use self::run::{RunSpec, SeedRun, record_seed, run_seed};
-use crate::rule::Rule;
 use crate::violation::Violation;
 
 /// To detect nondeterministic code, the first seed and every `REPEAT_EVERY`th seed after it are run twice if they pass.
@@ -54,14 +53,14 @@ impl Judge<'_> {
         self,
         seeds: SeedRange,
         passed: &mut dyn FnMut(&SeedRun),
-        warn: &mut dyn FnMut(Warning, Rule),
+        warn: &mut dyn FnMut(Warning),
     ) -> Option<(Verdict, SeedRun)> {
         let test = self.run.test;
         let mut warned = Vec::new();
         let mut warn = |violation: &Violation, seed| {
             if !violation.rule.is_owned_by(test) && !warned.contains(&violation.rule) {
                 warned.push(violation.rule);
-                warn(violation.to_warning(test, seed), violation.rule);
+                warn(violation.to_warning(test, seed));
             }
         };
         let mut metrics: BTreeMap<String, Vec<(f64, u64)>> = BTreeMap::new();

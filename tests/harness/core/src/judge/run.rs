@@ -6,7 +6,7 @@ use std::panic::{self, AssertUnwindSafe};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use labgrading::{Precautions, Scope, Test};
+use labgrading::{Scope, Test};
 use labrpc::constants::{UNREACHABLE_LAB2, UNREACHABLE_LAB3};
 use labrpc::limits::Overrun;
 use labrpc::{Config, Fatal, Recording, Report, ThreadInfo};
@@ -48,13 +48,12 @@ pub(crate) struct RunSpec<'a> {
     pub(crate) scenario: &'a Scenario,
     /// The numbers of the storm faults to keep; `None` keeps all.
     pub(crate) keep: Option<&'a [usize]>,
-    pub(crate) precautions: Precautions,
 }
 
 impl<'a> RunSpec<'a> {
-    /// A run with all its faults, which enforces the precautions.
+    /// A run with all its faults.
     pub(crate) fn new(test: &'a Test, scenario: &'a Scenario) -> RunSpec<'a> {
-        RunSpec { test, scenario, keep: None, precautions: Precautions::Enforce }
+        RunSpec { test, scenario, keep: None }
     }
 }
 
@@ -170,7 +169,7 @@ pub(crate) fn simulate(
     let selection = FaultSelection { numbers: run.keep.map(<[usize]>::to_vec), ..FaultSelection::default() };
     let trace = Trace::new(servers, scope >= Scope::Disk, true);
     let outputs = Outputs {
-        warnings: Warnings::new(run.precautions, enforced),
+        warnings: Warnings::new(run.test.precautions, enforced),
         inspection: inspection.into(),
         ..Outputs::new(trace, selection)
     };

@@ -7,12 +7,10 @@
 use std::io::{self, Write};
 use std::panic;
 
-use labgrading::{
-    Catalog, Outcome, Precautions, Record, RunRequest, SeedRange, Test, Usage, Warning, format_record,
-    format_record_with,
-};
+use labgrading::{Catalog, Outcome, Record, RunRequest, SeedRange, Test, Usage, Warning, format_record};
 use labrpc::{Fatal, on_fatal};
 use labtrace::TraceFile;
+use labtrace::report::Report;
 use parking_lot::Mutex;
 
 use super::grade::grade;
@@ -58,17 +56,11 @@ impl Entry {
     ///
     /// If it is run directly and fails.
     pub fn run(self) {
-        let precautions = Precautions::load().remove(&self.test.id).unwrap_or_default();
-        self.run_with(precautions);
-    }
-
-    /// Like [`Entry::run`], but does not parse the catalogue for the test's setting.
-    pub fn run_with(self, precautions: Precautions) {
         let request = std::env::var_os(REQUEST_ON_STDIN).map(|_| read_request());
         *RUNNING.lock() = Some((self.clone(), request.clone()));
         on_fatal(end_with_report);
         kit_panics::install_hook();
-        let run = RunSpec { precautions, ..RunSpec::new(&self.test, &self.scenario) };
+        let run = RunSpec::new(&self.test, &self.scenario);
         if let Some(request) = &request {
             labrpc::exit_with_parent();
             (self.confine)();
@@ -79,7 +71,7 @@ impl Entry {
         // Other tests share this process, so no `Debug` code may run in it.
         let diagnoser =
             Diagnoser { run, replay_suffix: self.replay_suffix, traces: Traces::None, before_watching: None };
-        let mut warn = |warning: Warning, _| eprintln!("warning: seed {}: {}", warning.seed, warning.seen);
+        let mut warn = |warning: Warning| eprintln!("warning: seed {}: {}", warning.seed, warning.seen);
         if let Outcome::Failed(failure) = grade(diagnoser, seeds, &mut |_, _| {}, &mut warn).outcome {
             fail_quietly(&failure.report);
         }
@@ -161,19 +153,16 @@ fn send_verdict(request: &RunRequest, last: &SeedRun, explained: &Explained, sou
 }
 
 fn send_finished(request: &RunRequest, Explained { outcome, report, .. }: &Explained, source: &str) {
-    let finished = Record::Finished { outcome: outcome.clone(), source: source.into() };
-    let mut text = format_record_with(&request.nonce, &finished, report.as_ref());
-    if std::env::var_os(Usage::VARIABLE).is_some() {
-        text.extend(Usage::of_this_process().map(|usage| usage.to_line(&request.nonce)));
-    }
-    write(&text);
+    let usage = std::env::var_os(Usage::VARIABLE).and_then(|_| Usage::of_this_process());
+    let report = report.clone().map(Box::new);
+    send(request, &Record::Finished { outcome: outcome.clone(), source: source.into(), report, usage });
 }
 
 fn send_trace(request: &RunRequest, trace: Option<TraceFile>) {
     trace.into_iter().for_each(|trace| send(request, &Record::Trace { file: trace.write() }));
 }
 
-fn seed_record(seed_run: &SeedRun, outcome: Outcome) -> Record {
+fn seed_record(seed_run: &SeedRun, outcome: Outcome) -> Record<Report> {
     Record::Seed {
         seed: seed_run.seed,
         outcome,
@@ -183,11 +172,8 @@ fn seed_record(seed_run: &SeedRun, outcome: Outcome) -> Record {
     }
 }
 
-fn send(request: &RunRequest, record: &Record) {
-    write(&format_record(&request.nonce, record));
-}
-
-fn write(text: &str) {
+fn send(request: &RunRequest, record: &Record<Report>) {
+    let text = format_record(&request.nonce, record);
     let mut out = io::stdout().lock();
     // An error means that the reader has closed the pipe.
     let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
@@ -215,8 +201,8 @@ fn answer(run: RunSpec<'_>, request: &RunRequest, source: &str) {
             send_trace(request, explained.trace);
             send(request, &seed_record(seed_run, explained.outcome));
         };
-        grade(diagnoser, request.seeds, &mut after_seed, &mut |warning, rule| {
-            write(&format_record_with(&request.nonce, &Record::Warning(warning), rule.id()))
+        grade(diagnoser, request.seeds, &mut after_seed, &mut |warning| {
+            send(request, &Record::Warning(warning))
         })
     });
     let mut explained = graded.unwrap_or_else(|fault| Explained {

@@ -5,14 +5,13 @@ use labgrading::{SeedRange, Warning};
 use crate::diagnosis::{Diagnoser, Explained, Traces};
 use crate::judge::Judge;
 use crate::judge::run::SeedRun;
-use crate::rule::Rule;
 
 /// Passes the result of each seed to `after_seed`, and the first violation of each rule that another test owns to `warn`.
 pub(super) fn grade(
     diagnoser: Diagnoser<'_>,
     seeds: SeedRange,
     after_seed: &mut dyn FnMut(&SeedRun, Explained),
-    warn: &mut dyn FnMut(Warning, Rule),
+    warn: &mut dyn FnMut(Warning),
 ) -> Explained {
     let judge = Judge { run: diagnoser.run, is_recorded: diagnoser.traces == Traces::All };
     match judge.judge(seeds, &mut |run| after_seed(run, diagnoser.passed(run)), warn) {
@@ -45,7 +44,7 @@ mod tests {
         let catalog = Catalog::load().unwrap();
         let run = RunSpec::new(&catalog.tests[0], &scenario);
         let diagnoser = Diagnoser { run, replay_suffix: "", traces, before_watching: None };
-        match grade(diagnoser, SeedRange { first: 1, last: 1 }, &mut |_, _| {}, &mut |_, _| {}).outcome {
+        match grade(diagnoser, SeedRange { first: 1, last: 1 }, &mut |_, _| {}, &mut |_| {}).outcome {
             Outcome::Failed(failure) => failure.report,
             Outcome::Passed => String::new(),
         }

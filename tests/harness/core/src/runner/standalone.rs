@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use labgrading::{Scope, Test};
+use labgrading::{Faults, Precautions, Scope, Test};
 use labrpc::{Config, Fatal};
 use labtrace::{TraceFile, Verdict};
 
@@ -53,6 +53,9 @@ impl Standalone {
             step_limit: config.step_limit,
             is_checkpoint: false,
             task: None,
+            owning_task: None,
+            faults: Faults::Injected,
+            precautions: Precautions::Enforce,
         };
         let (servers, body) = (Servers::Always(servers), Arc::new(body));
         let scenario = Scenario { servers, style: Style::Cluster, scope, decoder, missing: None, body };

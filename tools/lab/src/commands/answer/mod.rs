@@ -14,7 +14,6 @@ use self::scope::Scope;
 use crate::error::Error;
 use crate::kit::answers::{ARCHIVE, Answer, Answers, Task};
 use crate::kit::identity::{Course, Identity};
-use crate::kit::tasks::{due_task, owning_task};
 use crate::kit::{Code, Kit};
 use crate::lint::items;
 use crate::run::next_step::{Place, Position, RUN_THE_TESTS, Work, responsible_task};
@@ -73,7 +72,7 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &AnswerArguments) -> 
     let is_written = |task: &Task| {
         let mut checkpoints = catalog.tests_of(&task.stage).filter(|test| test.is_checkpoint).peekable();
         checkpoints.peek().is_some()
-            && checkpoints.all(|test| due_task(test) > Some(task.number) || !work.latest.is_open(&test.id))
+            && checkpoints.all(|test| test.due_task() > Some(task.number) || !work.latest.is_open(&test.id))
     };
     let mut remark = None;
     let (stage, number) = match &arguments.stage {
@@ -189,7 +188,7 @@ fn remark_on(
 
 fn task_of(test: &Test) -> Result<Task, Error> {
     let stage = test.stage();
-    let number = owning_task(test).ok_or_else(|| {
+    let number = test.owning_task.ok_or_else(|| {
         Error::Usage(format!(
             "{} belongs to no single task\n\
              To compare the whole stage with the model solution: cargo lab answer {stage}",

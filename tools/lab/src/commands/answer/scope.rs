@@ -7,7 +7,6 @@ use labgrading::{Catalog, Lab, Stage, Test};
 use crate::error::Error;
 use crate::kit::answers::{Answers, Task};
 use crate::kit::prerequisites::builds_on;
-use crate::kit::tasks::due_task;
 use crate::run::next_step::Work;
 use crate::students::is_optional_lab;
 
@@ -36,7 +35,7 @@ impl<'a> Scope<'a> {
         for &task in &all {
             let is_required_earlier = catalog
                 .stage(&task.stage)
-                .is_some_and(|other| other.lab() < stage.lab() && !other.is_further);
+                .is_some_and(|other| other.lab() < stage.lab() && !other.is_optional);
             let is_wanted = is_required_earlier || (!task.needs(last) && is_written(task));
             let is_possible = all.iter().all(|other| !task.needs(other) || done.contains(other));
             if task == last || last.needs(task) || (is_wanted && is_possible) {
@@ -72,7 +71,7 @@ impl<'a> Scope<'a> {
                     [Some(&*lab.id), lab.builds_on.as_deref()].contains(&Some(self.stage.lab()))
                 })
         };
-        left.clone().find(|stage| !stage.is_further).or_else(|| left.find(follows))
+        left.clone().find(|stage| !stage.is_optional).or_else(|| left.find(follows))
     }
 
     /// The tests that are known to pass once `labs` have been replaced. The other labs that they need must pass already.
@@ -94,7 +93,7 @@ impl<'a> Scope<'a> {
         let is_missing =
             |stage: &Stage| labs.iter().any(|lab| lab.id == stage.lab()) && !self.has_stage(&stage.id);
         let has_task =
-            due_task(test).is_some_and(|number| self.has(&Task { stage: test.stage().into(), number }));
+            test.due_task().is_some_and(|number| self.has(&Task { stage: test.stage().into(), number }));
         let mut missing = self.catalog.stages.iter().filter(|stage| is_missing(stage));
         missing.any(|stage| builds_on(test.stage(), &stage.id) || (stage.id == test.stage() && !has_task))
     }

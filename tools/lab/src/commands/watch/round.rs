@@ -67,10 +67,10 @@ impl<'a> Round<'a> {
         // Checkpoints are ranked against each other, so they are published together. A long test is news on its own.
         let mut stored = Ok(());
         let mut grades = runner::all(&self.tests, &binaries, seeds, |grade| {
-            for (rule, warning) in grade.identified_warnings() {
+            for warning in grade.warnings() {
                 // No test ever fails for this, so a learner would first meet it in a real cluster.
-                if rule == "WORKS_ON_REAL_THREADS" {
-                    publish(Update::Warnings(vec![warning.seen]));
+                if warning.rule_name() == "WORKS_ON_REAL_THREADS" {
+                    publish(Update::Warnings(vec![warning.seen.clone()]));
                 }
             }
             if stored.is_ok() && !grade.test.is_checkpoint {

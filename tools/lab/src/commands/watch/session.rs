@@ -13,7 +13,6 @@ use crate::error::Error;
 use crate::kit::Kit;
 use crate::kit::chapters::{self, Passage, Purpose};
 use crate::kit::choice::Choice;
-use crate::kit::tasks::owning_task;
 use crate::run::compile_error;
 use crate::run::next_step::{failure, teaches};
 use crate::run::scenario::SEARCH_STAGES;
@@ -128,7 +127,7 @@ impl<'a> Session<'a> {
             (before, now) => before == now,
         };
         let is_new = !is_same || before.is_outdated != self.screen.is_outdated;
-        let task = |screen: &WatchScreen<'a>| screen.task.map(|test| (test.stage(), owning_task(test)));
+        let task = |screen: &WatchScreen<'a>| screen.task.map(|test| (test.stage(), test.owning_task));
         let is_other_task = matches!(self.pane, Pane::Task(_)) && task(&before) != task(&self.screen);
         if is_other_task || (is_new && matches!(self.pane, Pane::Main | Pane::Text(_))) {
             self.show(Pane::Main);
@@ -240,7 +239,7 @@ impl<'a> Session<'a> {
 
     /// A checkpoint of the task that the student is writing, if `test` is not of that task.
     fn task_beside(&self, test: &Test) -> Option<&'a Test> {
-        self.screen.task.filter(|task| owning_task(task) != owning_task(test))
+        self.screen.task.filter(|task| task.owning_task != test.owning_task)
     }
 
     /// The book's sections for `test` and for the task being written. The one more likely to hold the cause comes

@@ -18,9 +18,10 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
+use labgrading::END_OF_CORE;
 use labtrace::report::indentation;
 
-use crate::kit::prerequisites::{END_OF_CORE, builds_on, includes};
+use crate::kit::prerequisites::{builds_on, includes};
 use crate::lint::{Item, items};
 
 /// The prefix of a directive.

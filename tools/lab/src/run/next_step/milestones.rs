@@ -1,10 +1,10 @@
 //! What to say after a stage, and at the end of the course.
 
-use labgrading::{Stage, Test};
+use labgrading::{END_OF_CORE, Stage, Test};
 
 use super::ranking::last_working_task;
 use super::{Position, Work};
-use crate::kit::prerequisites::{END_OF_CORE, builds_on};
+use crate::kit::prerequisites::builds_on;
 use crate::run::scenario::SEARCH_STAGES;
 
 /// The number of seeds needed to expose most rare failures.
@@ -146,7 +146,7 @@ impl<'a> Work<'a> {
         let left: Vec<&Stage> =
             self.own_stages().filter(|stage| !self.latest.is_done(self.catalog, &stage.id)).collect();
         let is_open =
-            |stage: &&Stage| stage.is_further && !left.iter().any(|other| builds_on(&stage.id, &other.id));
+            |stage: &&Stage| stage.is_optional && !left.iter().any(|other| builds_on(&stage.id, &other.id));
         left.iter().copied().filter(is_open).collect()
     }
 

@@ -7,7 +7,6 @@ use labgrading::{Class, Stage, Test};
 
 use super::{Work, choose, failure, task_of};
 use crate::kit::prerequisites::builds_on;
-use crate::kit::tasks::task_order;
 
 #[derive(Clone, Copy)]
 pub(crate) enum Position<'a> {
@@ -38,7 +37,7 @@ impl<'a> Work<'a> {
         let mut ungraded = None;
         for stage in &route {
             let open = self.catalog.tests_of(&stage.id).filter(|test| self.current.is_open(&test.id));
-            if let Some(first) = open.min_by_key(|test| (!test.is_checkpoint, task_order(test)))
+            if let Some(first) = open.min_by_key(|test| (!test.is_checkpoint, test.task_order()))
                 && !self.is_graded(first)
                 && self.is_untouched(stage.lab())
                 && ungraded.is_none()
@@ -93,7 +92,7 @@ impl<'a> Work<'a> {
         let own = self.own_stages();
         match self.chosen_stage() {
             Some(chosen) => own.filter(|stage| builds_on(&chosen.id, &stage.id)).chain([chosen]).collect(),
-            None => own.filter(|stage| !stage.is_further).collect(),
+            None => own.filter(|stage| !stage.is_optional).collect(),
         }
     }
 
@@ -129,7 +128,7 @@ impl<'a> Work<'a> {
     pub(crate) fn earlier_failures(&self, stage: &Stage) -> Vec<&'a Test> {
         let mut failures = Vec::new();
         for earlier in self.catalog.stages.iter().take_while(|earlier| earlier.id != stage.id) {
-            if !earlier.is_further || builds_on(&stage.id, &earlier.id) {
+            if !earlier.is_optional || builds_on(&stage.id, &earlier.id) {
                 let tests = self.catalog.tests_of(&earlier.id);
                 failures.extend(tests.filter(|test| failure(&self.current, test).is_some()));
             }

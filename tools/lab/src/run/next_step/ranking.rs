@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 use labgrading::{Catalog, Class, Evidence, Test};
 
 use crate::kit::hints;
-use crate::kit::tasks::{can_pass_early, due_task, owning_task, task_order};
 use crate::run::saved_grades::{SavedGrade, SavedGrades};
 
 /// How much a test's result says about what to do next, from most to least.
@@ -48,13 +47,15 @@ pub(crate) fn choose<'a>(
             |grade: &SavedGrade| grade.evidence != Some(Evidence::Silence) && !grade.leads.is_in_races;
         has_checkpoint && failure(grades, test).is_some_and(is_specific) && is_written(catalog, grades, test)
     };
-    if let Some(earliest) = candidates.iter().copied().filter(is_conclusive).map(owning_task).min() {
-        candidates.retain(|test| owning_task(test) <= earliest);
+    if let Some(earliest) =
+        candidates.iter().copied().filter(is_conclusive).map(|test| test.owning_task).min()
+    {
+        candidates.retain(|test| test.owning_task <= earliest);
     }
     candidates.into_iter().min_by_key(|test| {
         let relevance = relevance(catalog, grades, test);
         let evidence = if relevance == Relevance::Unwritten { None } else { grades.tests[&test.id].evidence };
-        (relevance, evidence, task_order(test), failure(grades, test).is_none())
+        (relevance, evidence, test.task_order(), failure(grades, test).is_none())
     })
 }
 
@@ -63,11 +64,11 @@ pub(crate) fn task_of<'a>(catalog: &'a Catalog, grades: &SavedGrades, test: &'a 
     if relevance(catalog, grades, test) == Relevance::EarlyPanic {
         let open =
             catalog.tests_of(test.stage()).filter(|other| other.is_checkpoint && grades.is_open(&other.id));
-        return open.min_by_key(|other| task_order(other)).unwrap_or(test);
+        return open.min_by_key(|other| other.task_order()).unwrap_or(test);
     }
-    if failure(grades, test).is_some_and(is_general) && owning_task(test) != due_task(test) {
+    if failure(grades, test).is_some_and(is_general) && test.owning_task != test.due_task() {
         let mut checkpoints = own_checkpoints(catalog, test.stage());
-        return checkpoints.find(|other| owning_task(other) == due_task(test)).unwrap_or(test);
+        return checkpoints.find(|other| other.owning_task == test.due_task()).unwrap_or(test);
     }
     test
 }
@@ -85,7 +86,7 @@ pub(crate) fn teaches(test: &Test, grade: &SavedGrade) -> bool {
 /// The task whose code keeps `test` from passing. `None` if the cause may be in any task, as that of a panic may.
 pub(crate) fn responsible_task(catalog: &Catalog, grades: &SavedGrades, test: &Test) -> Option<u32> {
     let is_own = |grade| teaches(test, grade) || starts_task(catalog, grades, test, grade);
-    if failure(grades, test).is_none_or(is_own) { owning_task(test) } else { None }
+    if failure(grades, test).is_none_or(is_own) { test.owning_task } else { None }
 }
 
 /// True if a failure shows only that the task of `test` has not been started. A task without a `todo!` of its own starts
@@ -99,7 +100,7 @@ pub(crate) fn starts_task(catalog: &Catalog, grades: &SavedGrades, test: &Test, 
 /// True if a checkpoint passes that needs the task for which `test` is due.
 pub(crate) fn is_task_started(catalog: &Catalog, grades: &SavedGrades, test: &Test) -> bool {
     own_checkpoints(catalog, test.stage())
-        .any(|other| other.task == due_task(test) && !grades.is_open(&other.id))
+        .any(|other| other.task == test.due_task() && !grades.is_open(&other.id))
 }
 
 /// The test's last grade, if it ran and failed because of a bug.
@@ -156,7 +157,7 @@ pub(super) fn last_working_task(catalog: &Catalog, grades: &SavedGrades, stage: 
 
 /// The checkpoints of a stage that cannot pass before their task is started.
 fn own_checkpoints<'a>(catalog: &'a Catalog, stage: &'a str) -> impl Iterator<Item = &'a Test> {
-    catalog.tests_of(stage).filter(|test| test.is_checkpoint && !can_pass_early(test))
+    catalog.tests_of(stage).filter(|test| test.is_checkpoint && !test.can_pass_early())
 }
 
 /// The grade of a test, if it has really run.
@@ -166,7 +167,7 @@ fn result<'a>(grades: &'a SavedGrades, test: &Test) -> Option<&'a SavedGrade> {
 
 /// A test without a task comes after all tasks.
 fn due(test: &Test) -> u32 {
-    due_task(test).unwrap_or(u32::MAX)
+    test.due_task().unwrap_or(u32::MAX)
 }
 
 #[cfg(test)]

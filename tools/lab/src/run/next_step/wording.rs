@@ -3,7 +3,6 @@
 use labgrading::{Stage, Test};
 
 use super::{Place, Position, Work, failure, is_task_started, teaches};
-use crate::kit::tasks::owning_task;
 
 /// What to say if the learner's place is unknown.
 pub(crate) const RUN_THE_TESTS: &str =
@@ -104,7 +103,7 @@ impl Work<'_> {
             return None;
         }
         let mut later = self.catalog.stages.iter().skip_while(|other| other.id != stage.id).skip(1);
-        let next = later.find(|next| !next.is_further && !self.latest.is_done(self.catalog, &next.id))?;
+        let next = later.find(|next| !next.is_optional && !self.latest.is_done(self.catalog, &next.id))?;
         Some(format!("To leave this for later: cargo lab watch {}", next.id))
     }
 
@@ -138,6 +137,6 @@ impl Work<'_> {
 
 /// Such as `Next: 2a::vote_table, task 1 of handouts/src/2a-election.md`.
 fn heading(Place { stage, test, task, .. }: Place<'_>) -> String {
-    let task = owning_task(task).map(|task| format!("task {task} of ")).unwrap_or_default();
+    let task = task.owning_task.map(|task| format!("task {task} of ")).unwrap_or_default();
     format!("Next: {}, {task}{}", test.id, stage.chapter)
 }

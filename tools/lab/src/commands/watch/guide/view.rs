@@ -5,7 +5,6 @@ use labtrace::report::Report;
 
 use super::Guide;
 use crate::kit::prerequisites::builds_on;
-use crate::kit::tasks::owning_task;
 use crate::run::next_step::{Place, Position, failure, is_general, is_task_started};
 use crate::show::{WatchBody, WatchScreen};
 
@@ -107,7 +106,7 @@ impl<'a> Guide<'a> {
                 place.stage.id.to_uppercase()
             ));
         }
-        let number = owning_task(place.task);
+        let number = place.task.owning_task;
         match self.news.fixed {
             Some(fixed) if self.is_next_task(place) => {
                 let stage = place.stage.id.to_uppercase();

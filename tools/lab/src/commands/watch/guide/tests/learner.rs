@@ -13,7 +13,6 @@ use crate::commands::answer::history::{History, Labs};
 use crate::commands::watch::guide::{Guide, TestResult, Update};
 use crate::commands::{answer, hint, status, test};
 use crate::kit::choice::Choice;
-use crate::kit::tasks::{can_pass_early, due_task, owning_task};
 use crate::kit::{Code, Kit, applied, pristine};
 use crate::os::archive::{Files, tar};
 use crate::os::disk;
@@ -59,7 +58,7 @@ struct Learner<'a> {
 impl<'a> Learner<'a> {
     fn new(catalog: &'a Catalog, root: &Path) -> Learner<'a> {
         let tasks: BTreeSet<_> =
-            catalog.tests.iter().filter_map(|test| Some((test.stage(), due_task(test)?))).collect();
+            catalog.tests.iter().filter_map(|test| Some((test.stage(), test.due_task()?))).collect();
         let mut learner = Learner {
             catalog,
             kit: Kit::at(root.into(), root.join("target")),
@@ -78,7 +77,7 @@ impl<'a> Learner<'a> {
 
     /// The position in the course of the last task that a test needs.
     fn task_of(&self, test: &Test) -> usize {
-        let last = (test.stage(), due_task(test).unwrap_or(u32::MAX));
+        let last = (test.stage(), test.due_task().unwrap_or(u32::MAX));
         self.tasks.iter().rposition(|task| *task <= last).unwrap()
     }
 
@@ -107,7 +106,7 @@ impl<'a> Learner<'a> {
     }
 
     fn checkpoint_of(&self, task: usize) -> &'a Test {
-        let mut tests = self.catalog.tests.iter().filter(|test| test.is_checkpoint && !can_pass_early(test));
+        let mut tests = self.catalog.tests.iter().filter(|test| test.is_checkpoint && !test.can_pass_early());
         tests.find(|test| self.task_of(test) == task).unwrap()
     }
 
@@ -252,7 +251,7 @@ impl<'a> Learner<'a> {
     fn agreed(&self) -> Named {
         let work = self.work();
         let place = answer::current_place(&work, false).ok();
-        let named = place.map(|place| (place.test.id.clone(), owning_task(place.task)));
+        let named = place.map(|place| (place.test.id.clone(), place.task.owning_task));
         let hinted = match hint::request(self.catalog, &work, None).unwrap() {
             Some(hint::Request::Obstacle(test)) => Some(&test.id),
             _ => None,
@@ -328,7 +327,7 @@ fn finish<'a>(guide: &mut Guide<'a>, run: impl Fn(&[&'a Test]) -> Vec<TestResult
         }
     }
     let screen = guide.screen();
-    screen.focus.map(|test| (test.id.clone(), screen.task.and_then(owning_task)))
+    screen.focus.map(|test| (test.id.clone(), screen.task.and_then(|test| test.owning_task)))
 }
 
 fn paired<'a>(tests: &[&'a Test], results: &[TestResult]) -> Vec<(&'a Test, SavedGrade)> {
@@ -363,7 +362,7 @@ fn contents(folder: Option<PathBuf>) -> Files {
 #[test]
 fn all_commands_name_what_a_fresh_kit_names_after_any_sequence_of_actions() {
     let mut catalog = sample_catalog();
-    catalog.stages.retain(|stage| !stage.is_further);
+    catalog.stages.retain(|stage| !stage.is_optional);
     catalog.tests.retain(|test| catalog.stages.iter().any(|stage| stage.id == test.stage()));
     let all: Vec<&str> = catalog.stages.iter().map(|stage| stage.id.as_str()).collect();
     for seed in 0..40 {

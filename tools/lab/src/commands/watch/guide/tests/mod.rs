@@ -8,7 +8,6 @@ use labgrading::{Class, Evidence, Unwritten};
 
 use super::*;
 use crate::kit::hints;
-use crate::kit::tasks::owning_task;
 use crate::show::WatchScreen;
 use crate::students::sample_catalog;
 
@@ -202,7 +201,7 @@ fn a_broken_earlier_stage_comes_first_until_it_is_mended() {
     assert_eq!((&*screen.stage.id, &*screen.focus.unwrap().id), ("2a", "2a::re_election"));
     assert_eq!(screen.changes.red, ["2b::resends", "2a::re_election"]);
     guide.edit(&mended).finish(&mended);
-    assert_eq!(guide.screen().task.and_then(owning_task), Some(6));
+    assert_eq!(guide.screen().task.and_then(|test| test.owning_task), Some(6));
     assert!(!guide.text().contains("complete"), "2A was announced long ago");
 }
 
@@ -261,12 +260,12 @@ fn a_checkpoint_belongs_to_the_task_whose_code_it_tests() {
     guide.edit(&broken).finish(&broken);
     let screen = guide.screen();
     assert_eq!(screen.focus.unwrap().id, early.id);
-    assert_eq!(screen.task.and_then(owning_task), Some(5));
+    assert_eq!(screen.task.and_then(|test| test.owning_task), Some(5));
 
     // Task 5 has a checkpoint that cannot pass yet, and that holds nobody up.
     let fixed = code(("2b", 5), &[]);
     guide.edit(&fixed).finish(&fixed);
-    assert_eq!(guide.screen().task.and_then(owning_task), Some(6));
+    assert_eq!(guide.screen().task.and_then(|test| test.owning_task), Some(6));
 }
 
 #[test]
