@@ -8,7 +8,7 @@ use std::process::{Command, Output, Stdio};
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use labgrading::text::{Encoding, encode};
+use labgrading::text::utf16;
 use labrpc::{Purpose, Recording, Stream};
 use labscenario::{
     Action, Execution, MessageId, Operation, Point, Runner, Scenario, Site, Step, Support, Target, Trigger,
@@ -416,7 +416,7 @@ fn the_result_describes_each_action_as_data() {
 #[test]
 fn a_utf16_file_is_decoded() {
     let text = "raftlab scenario 1\r\nduration 1s\r\n";
-    let utf16 = encode(text, Encoding::Utf16 { little: true });
+    let utf16 = utf16(text);
     assert_eq!(program(&["run"], &utf16).stdout, program(&["run"], text.as_bytes()).stdout);
 }
 

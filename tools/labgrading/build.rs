@@ -25,9 +25,9 @@ fn main() {
         let to = Path::new(&folder("OUT_DIR")).join(from.file_name().expect("it is a file"));
         let bytes = fs::read(&from).unwrap_or_else(|error| panic!("{}: {error}", from.display()));
         let name = file.trim_start_matches("../");
-        let Some((text, _)) = text::decode(&bytes) else {
-            println!("cargo::error={name} is not saved as UTF-8; save it again in that encoding");
-            return;
+        let text = match text::decode(&bytes) {
+            Ok(text) => text,
+            Err(why) => return println!("cargo::error={name}: {why}; save the file as UTF-8"),
         };
         fs::write(&to, text).unwrap_or_else(|error| panic!("{}: {error}", to.display()));
     }

@@ -7,8 +7,6 @@ use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, ArgAction, Command, value_parser};
 use lab::Error;
-use lab::commands::with_wrapped_help;
-use lab::terminal::wrapped;
 
 use super::lesson::Lesson;
 use crate::experiment::{Experiment, Parameter, Period, Program, Settings, View};
@@ -127,8 +125,8 @@ fn command(experiment: &'static Experiment) -> Command {
     let command = Command::new(experiment.name)
         .bin_name(format!("{COMMAND} {}", experiment.name))
         .no_binary_name(true)
-        .about(wrapped(&capitalized(experiment.summary), WIDTH).join("\n"));
-    with_wrapped_help(command.args(options).args(parameters))
+        .about(capitalized(experiment.summary));
+    command.args(options).args(parameters).max_term_width(WIDTH)
 }
 
 /// Adds the names of the parameters to the error for an unknown option.

@@ -1,6 +1,7 @@
 //! Formats the list of experiments, and the results of one.
 
-use lab::terminal::{STRONG, painted, wrapped};
+use lab::terminal::{STRONG, painted};
+use labtrace::report::wrap;
 
 use super::arguments::{Arguments, COMMAND, WIDTH, capitalized};
 use super::lesson::Lesson;
@@ -84,5 +85,5 @@ fn aligned(table: &[Vec<String>]) -> String {
 /// Wraps `text` to the right of `label`.
 fn hanging(label: &str, text: &str) -> String {
     let indent = " ".repeat(label.len());
-    format!("{label}{}\n", wrapped(text, WIDTH - label.len()).join(&format!("\n{indent}")))
+    format!("{label}{}\n", wrap(text, WIDTH - label.len()).join(&format!("\n{indent}")))
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use lab::Error;
 use lab::terminal::question::{ask_to_continue, can_ask};
-use lab::terminal::wrapped;
+use labtrace::report::wrap;
 
 /// The number of names to list when space is limited.
 const NAMES_SHOWN: usize = 3;
@@ -36,7 +36,7 @@ pub(crate) fn confirm(consequence: &str) -> Result<bool, Error> {
 /// Wraps a message to 80 columns, leaving room for the prefix of an error. Continuation lines are indented.
 pub fn folded(text: &str) -> String {
     const WIDTH: usize = 80 - "cargo lab: ".len();
-    text.lines().map(|line| wrapped(line, WIDTH).join("\n  ")).collect::<Vec<_>>().join("\n")
+    text.lines().map(|line| wrap(line, WIDTH).join("\n  ")).collect::<Vec<_>>().join("\n")
 }
 
 /// The first few names, and a count of the rest.

@@ -21,8 +21,7 @@
 //! in general, so the search may reach its [`Limits`]. Engine B shrinks each refutation to a minimal proof. Both
 //! engines replay a linearization before trusting it.
 //!
-//! Verdicts and reports never depend on clocks, thread scheduling or hash map iteration order. The crate uses only
-//! the standard library.
+//! Verdicts and reports never depend on clocks, thread scheduling or hash map iteration order.
 //!
 //! To read the code, start with `history.rs`, `verdict.rs` and `kv.rs`. No file imports one listed above it:
 //!

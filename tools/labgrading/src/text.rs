@@ -1,61 +1,50 @@
-//! Decodes and encodes text files: UTF-8 with or without a byte-order mark, or UTF-16.
+//! Decodes text files. They are UTF-8, unless a byte-order mark says that they are UTF-16.
 
-/// The encoding of a text file.
+use std::fmt::{self, Display};
+
+use encoding_rs::UTF_8;
+
+/// The error for a file that is not text, or is in another encoding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Encoding {
-    /// UTF-8, with or without a byte-order mark.
-    Utf8 {
-        /// True if the file begins with a byte-order mark.
-        mark: bool,
-    },
-    /// UTF-16, in either byte order.
-    Utf16 {
-        /// True for little-endian.
-        little: bool,
-    },
+pub struct NotUnicode {
+    /// The number of the first line that cannot be decoded.
+    pub line: usize,
 }
 
-const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
-
-/// Decodes text. Returns `None` if the encoding cannot be identified with certainty.
-pub fn decode(bytes: &[u8]) -> Option<(String, Encoding)> {
-    if let Some(little) = utf16_order(bytes) {
-        let unit = |pair: &[u8]| {
-            let pair = [pair[0], pair[1]];
-            if little { u16::from_le_bytes(pair) } else { u16::from_be_bytes(pair) }
-        };
-        if bytes.len() % 2 == 1 {
-            return None;
-        }
-        let units: Vec<u16> = bytes.chunks_exact(2).map(unit).skip_while(|&unit| unit == 0xfeff).collect();
-        return Some((String::from_utf16(&units).ok()?, Encoding::Utf16 { little }));
-    }
-    let unmarked = bytes.strip_prefix(UTF8_MARK);
-    let text = std::str::from_utf8(unmarked.unwrap_or(bytes)).ok()?;
-    Some((text.to_owned(), Encoding::Utf8 { mark: unmarked.is_some() }))
-}
-
-/// Encodes text. UTF-16 always gets a byte-order mark.
-pub fn encode(text: &str, encoding: Encoding) -> Vec<u8> {
-    match encoding {
-        Encoding::Utf8 { mark } => [if mark { UTF8_MARK } else { b"" }, text.as_bytes()].concat(),
-        Encoding::Utf16 { little } => std::iter::once(0xfeff)
-            .chain(text.encode_utf16())
-            .flat_map(|unit: u16| if little { unit.to_le_bytes() } else { unit.to_be_bytes() })
-            .collect(),
+impl Display for NotUnicode {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "line {} is not UTF-8 text", self.line)
     }
 }
 
-/// Detects UTF-16 from a byte-order mark, or from zero bytes in the first two characters. Returns true for
-/// little-endian.
-fn utf16_order(bytes: &[u8]) -> Option<bool> {
-    match bytes {
-        [0xff, 0xfe, ..] => Some(true),
-        [0xfe, 0xff, ..] => Some(false),
-        &[one, 0, two, 0, ..] if one > 0 && two > 0 => Some(true),
-        &[0, one, 0, two, ..] if one > 0 && two > 0 => Some(false),
-        _ => None,
+/// Decodes text whose every character matters.
+///
+/// # Errors
+///
+/// If a character is malformed, or is the NUL that binary files and unmarked UTF-16 contain.
+pub fn decode(bytes: &[u8]) -> Result<String, NotUnicode> {
+    let (text, _, is_malformed) = UTF_8.decode(bytes);
+    let is_wrong =
+        |character| character == '\0' || (is_malformed && character == char::REPLACEMENT_CHARACTER);
+    match text.find(is_wrong) {
+        Some(at) => Err(NotUnicode { line: line_at(&text, at) }),
+        None => Ok(text.into_owned()),
     }
+}
+
+/// Decodes text such as source code, in which a comment in another encoding does no harm.
+pub fn decode_lossily(bytes: &[u8]) -> String {
+    UTF_8.decode(bytes).0.into_owned()
+}
+
+fn line_at(text: &str, offset: usize) -> usize {
+    let line_end = if text.contains('\n') { '\n' } else { '\r' };
+    text[..offset].matches(line_end).count() + 1
+}
+
+/// Encodes text as Windows saves "Unicode": in little-endian UTF-16, after a byte-order mark.
+pub fn utf16(text: &str) -> Vec<u8> {
+    format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect()
 }
 
 #[cfg(test)]
@@ -63,25 +52,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_is_read_and_written_again_in_each_encoding() {
-        let text = "name,Jörg 张三 🦀\r\n";
-        let encodings = [
-            Encoding::Utf8 { mark: false },
-            Encoding::Utf8 { mark: true },
-            Encoding::Utf16 { little: true },
-            Encoding::Utf16 { little: false },
-        ];
-        for encoding in encodings {
-            assert_eq!(decode(&encode(text, encoding)), Some((text.to_owned(), encoding)));
+    fn a_byte_order_mark_selects_the_encoding() {
+        let text = "name,Jörg 张三 🦀 \u{fffd}\r\n";
+        let marked = format!("\u{feff}{text}");
+        let big_endian = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
+        for bytes in [text.into(), marked.into_bytes(), utf16(text), big_endian] {
+            assert_eq!(decode(&bytes).as_deref(), Ok(text));
+            assert_eq!(decode_lossily(&bytes), text);
         }
-        let unmarked = &encode(text, Encoding::Utf16 { little: true })[2..];
-        assert_eq!(decode(unmarked).map(|(text, _)| text).as_deref(), Some(text));
     }
 
     #[test]
-    fn what_is_in_another_encoding_is_not_guessed() {
-        assert_eq!(decode(b"J\xf6rg"), None);
-        assert_eq!(decode(b"\xff\xfea"), None);
-        assert_eq!(decode(b""), Some((String::new(), Encoding::Utf8 { mark: false })));
+    fn another_encoding_is_not_guessed() {
+        assert_eq!(decode(b"name\r\nJ\xf6rg"), Err(NotUnicode { line: 2 }));
+        assert_eq!(decode(b"name\rAnn\rJ\xf6rg"), Err(NotUnicode { line: 3 }));
+        assert_eq!(decode(b"\xff\xfea"), Err(NotUnicode { line: 1 }));
+        assert_eq!(decode(&utf16("name")[2..]), Err(NotUnicode { line: 1 }));
+        assert_eq!(decode_lossily(b"x // J\xf6rg"), "x // J\u{fffd}rg");
     }
 }

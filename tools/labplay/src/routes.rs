@@ -4,10 +4,9 @@ use std::fmt::{self, Display};
 use std::path::PathBuf;
 
 use lab::kit::Kit;
-use lab::os::archive::read_file;
+use lab::run::scenario::read_scenario;
 use lab::{Error, picture};
 use labgrading::bytes_hash;
-use labgrading::text::decode;
 use oxhttp::model::StatusCode;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -53,13 +52,10 @@ pub(crate) enum Scenario {
 impl Scenario {
     /// Reads the file each time, since the student may be editing it.
     pub(crate) fn text(&self) -> Result<String, Error> {
-        let file = match self {
-            Scenario::New(text) => return Ok(text.clone()),
-            Scenario::File(file) => file,
-        };
-        let refused = |why: &dyn Display| Error::Usage(format!("cannot read {}: {why}", file.display()));
-        let bytes = read_file(file, SCENARIO_MAX).map_err(|error| refused(&error))?;
-        Ok(decode(&bytes).ok_or_else(|| refused(&"it is not a text file"))?.0)
+        match self {
+            Scenario::New(text) => Ok(text.clone()),
+            Scenario::File(file) => read_scenario(file),
+        }
     }
 }
 

@@ -1,8 +1,9 @@
 //! The texts of `cargo lab quiz`.
 
-use lab::terminal::{BAD, GOOD, STRONG, painted, rendered, wrapped};
+use lab::terminal::{BAD, GOOD, STRONG, painted, rendered};
 use labquiz::{ALTERNATIVES, LineKind, PROMPT, Question};
 use labtrace::report::indentation;
+use labtrace::report::wrap;
 
 /// The width of prose, even on a wider terminal.
 const PROSE_WIDTH: usize = 80;
@@ -10,7 +11,7 @@ const PROSE_WIDTH: usize = 80;
 /// Wraps text after a label, and aligns its continuation lines.
 fn labelled(label: &str, text: &str, width: usize) -> String {
     let room = width.saturating_sub(label.len()).max(20);
-    let lines = Vec::from_iter(text.lines().flat_map(|line| wrapped(line, room)));
+    let lines = Vec::from_iter(text.lines().flat_map(|line| wrap(line, room)));
     format!("{label}{}", lines.join(&format!("\n{}", " ".repeat(label.len()))))
 }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{self, Command, ExitCode};
 
 use clap::{Parser, Subcommand};
-use labgrading::text::decode;
+use labgrading::text::decode_lossily;
 use labgrading::{Class, early_exit};
 use laboutput::Kind;
 use laboutput::quoted;
@@ -299,7 +299,8 @@ fn probe(name: &str, mark_verdict: bool) -> Result<Support, String> {
 fn read(input: impl Read) -> io::Result<String> {
     let mut bytes = Vec::new();
     input.take(2 * (BYTES_MAX as u64 + 2)).read_to_end(&mut bytes)?;
-    Ok(decode(&bytes).map_or_else(|| String::from_utf8_lossy(&bytes).into_owned(), |(text, _)| text))
+    // `cargo lab` has already refused a file that is not text.
+    Ok(decode_lossily(&bytes))
 }
 
 fn print(text: &str) {

@@ -127,9 +127,9 @@ impl<'a> Repository<'a> {
     }
 }
 
-/// Appends a course's ignore rules, in whichever encoding they were saved.
+/// Appends a course's ignore rules, which PowerShell may have saved as UTF-16.
 fn with_rules(mut file: Vec<u8>, rules: &[u8]) -> Vec<u8> {
-    file.extend(labgrading::text::decode(rules).map_or(rules.into(), |(text, _)| text.into_bytes()));
+    file.extend(labgrading::text::decode_lossily(rules).into_bytes());
     file
 }
 

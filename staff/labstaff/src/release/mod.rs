@@ -271,7 +271,7 @@ fn describe_course(staffs: &Catalog, released: &Catalog, start: Option<&Lab>) {
 }
 
 fn catalog_text(files: &Files) -> String {
-    labgrading::text::decode(&files[CATALOG]).map(|(text, _)| text).unwrap_or_default()
+    labgrading::text::decode_lossily(&files[CATALOG])
 }
 
 /// The version of the student kit. Warns if it cannot order this release after an earlier one.

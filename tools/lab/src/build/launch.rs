@@ -122,8 +122,8 @@ fn name_of(root: &Path) -> String {
 
 fn check_built_in(kit: &Kit) -> Result<(), Error> {
     for (path, built_in) in BUILT_IN {
-        let present = fs::read(kit.root().join(path)).ok().and_then(|content| decode(&content));
-        if present.is_some_and(|(text, _)| text != built_in) {
+        let present = fs::read(kit.root().join(path)).ok().and_then(|content| decode(&content).ok());
+        if present.is_some_and(|text| text != built_in) {
             return Err(Error::Kit(format!(
                 "this program was built with another version of {path}\n\
                  Run `cargo clean -p labgrading`, and try again. If you have set Cargo's\n\

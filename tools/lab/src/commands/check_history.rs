@@ -9,7 +9,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use labgrading::text::{self, Encoding};
+use labgrading::text;
 use labtrace::{Call, EventKind, Linearization, Run, Trace, TraceFile, Verdict, Writer};
 use serde::Deserialize;
 
@@ -137,9 +137,7 @@ fn has_transactions(kit: &Kit, labcheck: &Path, file: &Path) -> Result<bool, Err
     {
         return Ok(false);
     }
-    // The sample may end in the middle of a character.
-    let decoded = (0..4).find_map(|cut| text::decode(&bytes[..bytes.len().saturating_sub(cut)]));
-    let text = decoded.map_or_else(|| String::from_utf8_lossy(&bytes).into_owned(), |(text, _)| text);
+    let text = text::decode_lossily(&bytes);
     // Several checks may run at once.
     let sample = kit.target().join(format!("lab/history-{}.txt", std::process::id()));
     disk::write(&sample, with_line_feeds(&text).unwrap_or(text))?;
@@ -174,9 +172,9 @@ fn with_line_feeds(text: &str) -> Option<String> {
 fn rewritten(file: &Path, plain: &Path) -> Result<bool, Error> {
     // If the file is unreadable, the checker reports the error.
     let Ok(bytes) = fs::read(file) else { return Ok(true) };
-    let Some((text, encoding)) = text::decode(&bytes) else { return Ok(true) };
+    let Ok(text) = text::decode(&bytes) else { return Ok(true) };
     match with_line_feeds(&text) {
-        None if encoding == (Encoding::Utf8 { mark: false }) => Ok(true),
+        None if text.as_bytes() == bytes => Ok(true),
         converted => disk::write(plain, converted.unwrap_or(text)).map(|()| false),
     }
 }

@@ -1,8 +1,10 @@
 //! Groups the commands in `cargo lab --help`. Clap itself lists all subcommands under one heading.
 
 use clap::Command;
+use labtrace::report::wrap;
 
-use super::help::with_wrapped_help;
+/// The most columns that the help takes.
+const WIDTH: usize = 80;
 
 /// A heading in the help, and the names of the commands under it.
 pub type CommandGroup = (&'static str, &'static [&'static str]);
@@ -35,10 +37,10 @@ pub fn grouped_commands<'a>(
     groups
 }
 
-/// Wraps the help like [`with_wrapped_help`], and lists the subcommands as [`grouped_commands`] sorts them. `-h` lists
+/// Limits the width of the help, and lists the subcommands as [`grouped_commands`] sorts them. `-h` lists
 /// only the first group.
 pub fn with_grouped_help(cli: Command, extra: &[CommandGroup]) -> Command {
-    let cli = with_wrapped_help(cli);
+    let cli = cli.max_term_width(WIDTH);
     let (header, literal) = (*cli.get_styles().get_header(), *cli.get_styles().get_literal());
     let width = cli.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or(0);
     let line_break = format!("\n  {:width$}  ", "");
@@ -48,7 +50,10 @@ pub fn with_grouped_help(cli: Command, extra: &[CommandGroup]) -> Command {
         for command in commands {
             let name = command.get_name();
             let about = command.get_about().map(ToString::to_string).unwrap_or_default();
-            list += &format!("\n  {literal}{name:width$}{literal:#}  {}", about.replace('\n', &line_break));
+            list += &format!(
+                "\n  {literal}{name:width$}{literal:#}  {}",
+                wrap(&about, WIDTH - width - 4).join(&line_break)
+            );
         }
         lists.push(list);
     }

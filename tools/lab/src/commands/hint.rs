@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use labgrading::{Catalog, Evidence, HintLevels, Hints, Test};
+use labtrace::report::wrap;
 
 use crate::error::Error;
 use crate::kit::prerequisites::includes;
@@ -14,7 +15,7 @@ use crate::run::next_step::{
 };
 use crate::run::saved_grades::{SavedGrade, SavedGrades, read_note, write_note};
 use crate::students::up_to_lab;
-use crate::terminal::{self, fitted, put, wrapped};
+use crate::terminal::{self, fitted, put};
 
 /// The file that records how many hints have been shown.
 const SHOWN: &str = "hints.json";
@@ -322,7 +323,7 @@ fn describe(subject: &str, hints: &[String], count: usize, width: usize, how: &s
     const INDENT: usize = 5;
     let mut text = format!("Hints for {subject}, {} of {count}\n", hints.len());
     for (number, hint) in (1..).zip(hints) {
-        for (line, part) in wrapped(hint, width.saturating_sub(INDENT)).into_iter().enumerate() {
+        for (line, part) in wrap(hint, width.saturating_sub(INDENT)).into_iter().enumerate() {
             let start = if line == 0 { format!("  {number}") } else { String::new() };
             text.push_str(&format!("{start:INDENT$}{part}\n"));
         }

@@ -10,7 +10,6 @@ mod doctor;
 mod draw;
 mod experiment;
 mod groups;
-mod help;
 mod hint;
 mod parse;
 mod play;
@@ -45,7 +44,6 @@ pub use self::cargo_test::cargo_test;
 pub use self::cluster::ClusterArguments;
 pub use self::draw::{DrawArguments, draw};
 pub use self::groups::{CommandGroup, grouped_commands, with_grouped_help};
-pub use self::help::with_wrapped_help;
 pub use self::parse::parse_count;
 pub use self::play::{PlayArguments, play, record_test};
 #[doc(hidden)]

@@ -58,7 +58,7 @@ fn has_scenario_header(mut bytes: Vec<u8>) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use labgrading::text::{Encoding, encode};
+    use labgrading::text::utf16;
 
     use super::*;
 
@@ -72,7 +72,7 @@ mod tests {
         };
         let text = "# why\r\n\r\nRaftlab scenario 1";
         assert_eq!(of("a.trace", text.as_bytes()), RunKind::Scenario);
-        assert_eq!(of("a", &encode(text, Encoding::Utf16 { little: true })), RunKind::Scenario);
+        assert_eq!(of("a", &utf16(text)), RunKind::Scenario);
         assert_eq!(of("a.scenario", b"at 1s heal"), RunKind::Scenario);
         assert_eq!(of("a.scenario", &crate::os::archive::gzip(b"{}")), RunKind::Trace);
         assert_eq!(of("a.txt", b"a letter"), RunKind::Trace);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-use labgrading::text::decode;
+use labgrading::text::decode_lossily;
 use labgrading::{Catalog, Lab, Test, bytes_hash, files_under};
 use serde::{Deserialize, Serialize};
 
@@ -217,8 +217,7 @@ fn sources(kit: &Kit) -> Result<Vec<SourceFile>, Error> {
 fn salvage(kit: &Kit, path: String) -> Option<SourceFile> {
     let file = kit.root().join(&path);
     let bytes = fs::read(&file).ok().filter(|_| Output::of(&file).is_none())?;
-    let text = decode(&bytes).map_or_else(|| String::from_utf8_lossy(&bytes).into_owned(), |(text, _)| text);
-    Some(SourceFile { path, text })
+    Some(SourceFile { path, text: decode_lossily(&bytes) })
 }
 
 /// The documents that the student has written or edited: beside their code, at the top of the kit, or from the course.

@@ -25,7 +25,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-use labgrading::text::{Encoding, decode};
+use labgrading::text::decode_lossily;
 use labgrading::{Catalog, Hints, Lab, Test, is_of_module, source_hash, sources_under};
 use laboutput::quoted;
 
@@ -110,10 +110,9 @@ impl Code {
 }
 
 /// The error for a source file that is not valid UTF-8.
-fn not_utf8(path: &str, is_utf16: bool) -> Error {
-    let how = if is_utf16 { "saved as UTF-16" } else { "not saved as UTF-8" };
+fn not_utf8(path: &str) -> Error {
     Error::Usage(format!(
-        "{path} is {how}. Rust source files must be UTF-8: save the file again in that encoding"
+        "{path} is not saved as UTF-8. Rust source files must be UTF-8: save the file again in that encoding"
     ))
 }
 
@@ -241,9 +240,10 @@ impl Kit {
             return Err(overwritten(&path, output));
         }
         let bytes = std::fs::read(&file).map_err(|error| Error::file("read", &file, &error))?;
-        match decode(&bytes) {
-            Some((text, Encoding::Utf8 { .. })) => Ok(SourceFile { path, text }),
-            found => Err(not_utf8(&path, found.is_some())),
+        // The compiler refuses UTF-16 too.
+        match str::from_utf8(&bytes) {
+            Ok(_) => Ok(SourceFile { path, text: decode_lossily(&bytes) }),
+            Err(_) => Err(not_utf8(&path)),
         }
     }
 

@@ -62,9 +62,7 @@ fn is_provided(kit: &Files, module: &str) -> bool {
 
 /// The IDs of the tests that are in the catalogue of `old`, but not in that of `new`.
 pub(crate) fn removed_tests(old: &Files, new: &Files) -> Vec<String> {
-    let text = |kit: &Files| {
-        kit.get(CATALOG).and_then(|bytes| labgrading::text::decode(bytes)).map(|(text, _)| text)
-    };
+    let text = |kit: &Files| kit.get(CATALOG).and_then(|bytes| labgrading::text::decode(bytes).ok());
     let (old, new) = (text(old).unwrap_or_default(), text(new).unwrap_or_default());
     let (tests, parsed) = (Catalog::read(&old).map(|catalog| catalog.tests), Catalog::read(&new));
     let removed = tests.into_iter().flatten().filter(|test| match &parsed {

@@ -97,11 +97,15 @@ struct ActionResult {
     pending: bool,
 }
 
-/// Reads a scenario file in any encoding.
-pub(crate) fn read_scenario(file: &Path) -> Result<String, Error> {
+/// Reads a scenario file.
+///
+/// # Errors
+///
+/// If it is unreadable, too large, or not text.
+pub fn read_scenario(file: &Path) -> Result<String, Error> {
     let bytes = read_file(file, FILE_MAX)
         .map_err(|why| Error::Usage(format!("cannot read {}: {why}", file.display())))?;
-    Ok(decode(&bytes).map_or_else(|| String::from_utf8_lossy(&bytes).into(), |(text, _)| text))
+    decode(&bytes).map_err(|why| Error::Usage(format!("{}: {why}; save the file as UTF-8", file.display())))
 }
 
 impl Runner {

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::iter;
 
 use labgrading::{Catalog, Class, Stage, Test};
+use labtrace::report::wrap;
 
 use super::grades::some;
 use super::watch::{WatchBody, WatchScreen};
 use crate::run::saved_grades::SavedGrades;
-use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, clipped, fitted, painted, wrapped};
+use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, clipped, fitted, painted};
 
 /// The rows above and below the pane.
 const FRAME_ROWS: usize = 5;
@@ -163,7 +164,7 @@ pub(crate) fn prose(markdown: &str, width: usize) -> String {
 
 /// Wraps `text` after `label`, with a hanging indent.
 fn hanging(label: &str, text: &str, width: usize) -> String {
-    let lines = wrapped(text, width.saturating_sub(label.len()).max(1));
+    let lines = wrap(text, width.saturating_sub(label.len()).max(1));
     format!("{label}{}\n", lines.join(&format!("\n{}", " ".repeat(label.len()))))
 }
 

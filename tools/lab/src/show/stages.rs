@@ -5,11 +5,12 @@
 use std::fmt::Write as _;
 
 use labgrading::{Catalog, Class, Stage, Test};
+use labtrace::report::wrap;
 
 use crate::kit::FIRST_PAGE;
 use crate::run::next_step::{self, Origin};
 use crate::run::saved_grades::{SavedGrade, SavedGrades};
-use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, cut, fitted, painted, wrapped};
+use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, cut, fitted, painted};
 
 /// The maximum number of causes and tests that are listed for the current stage.
 const SHOWN: usize = 5;
@@ -141,7 +142,7 @@ impl Open<'_> {
         let more = self.tests.len() - 1;
         let name = if more == 0 { test.id.clone() } else { format!("{} and {more} more", test.id) };
         let mut text = format!("  {word}  {name}");
-        for (number, line) in wrapped(words, width.saturating_sub(column)).into_iter().enumerate() {
+        for (number, line) in wrap(words, width.saturating_sub(column)).into_iter().enumerate() {
             let is_beside = number == 0 && column == TITLES && NAMES + name.len() < TITLES;
             let indent = if is_beside { TITLES - NAMES - name.len() } else { column };
             let end = if is_beside { "" } else { "\n" };

@@ -10,10 +10,11 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use anstyle::{AnsiColor, Style};
+use labtrace::report::wrap;
 use labtrace::{Kind, Row, TraceFile, seconds};
 
 use crate::error::Error;
-use crate::terminal::{BAD, DULL, STRONG, labelled, painted, wrapped};
+use crate::terminal::{BAD, DULL, STRONG, labelled, painted};
 
 /// The width of the time column, including the gap after it.
 const TIME: usize = 12;
@@ -208,7 +209,7 @@ impl Columns {
             _ => COLOURS[column % COLOURS.len()].on_default(),
         };
         let room = self.width.saturating_sub(start).min(ROOM_MAX.max(self.step - 2));
-        for (number, part) in wrapped(&says, room).into_iter().enumerate() {
+        for (number, part) in wrap(&says, room).into_iter().enumerate() {
             let (time, gap) = if number == 0 { (&*time, start - time.len()) } else { ("", start) };
             writeln!(text, "{time}{:gap$}{}", "", painted(style, part))
                 .expect("writing to a String cannot fail");

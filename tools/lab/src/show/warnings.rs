@@ -1,10 +1,11 @@
 //! Warnings: violations that a test observed without deducting points, because another test owns the rule.
 
 use labgrading::{Catalog, Warning};
+use labtrace::report::wrap;
 
 use crate::run::grade::Grades;
 use crate::run::process::TestRun;
-use crate::terminal::{DULL, painted, wrapped};
+use crate::terminal::{DULL, painted};
 
 /// The column of the results table at which test names begin.
 pub(super) const NAMES: usize = 20;
@@ -53,6 +54,6 @@ pub(super) fn and_more(tests: usize) -> String {
 
 /// Wraps `text` into the column below the test names.
 pub(super) fn indented(text: &str, width: usize) -> String {
-    let lines = wrapped(text, width.saturating_sub(NAMES)).into_iter();
+    let lines = wrap(text, width.saturating_sub(NAMES)).into_iter();
     lines.map(|line| format!("{:NAMES$}{line}\n", "")).collect()
 }

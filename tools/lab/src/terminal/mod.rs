@@ -144,11 +144,6 @@ pub fn can_rewrite() -> bool {
     std::io::stderr().is_terminal() && std::env::var_os("TERM").is_none_or(|kind| kind != "dumb")
 }
 
-/// Wraps text to at most `width` characters per line, breaking at spaces where possible.
-pub fn wrapped(text: &str, width: usize) -> Vec<&str> {
-    labtrace::report::wrap(text, width)
-}
-
 /// Lays a report out for the [`width`] of standard output.
 #[doc(hidden)]
 pub fn rendered(report: &Report, width: usize) -> String {

@@ -1,5 +1,7 @@
 //! Wraps, quotes and shortens text.
 
+use textwrap::{Options, WordSeparator, WordSplitter, WrapAlgorithm};
+
 /// Wraps text at spaces into lines of at most `width` columns, with a hanging indent.
 pub fn wrap(text: &str, width: usize, indent: &str) -> Vec<String> {
     wrap_with(text, width, indent, &format!("{indent}   "))
@@ -7,22 +9,12 @@ pub fn wrap(text: &str, width: usize, indent: &str) -> Vec<String> {
 
 /// Like [`wrap`], but every line after the first starts with `hanging`.
 pub(crate) fn wrap_with(text: &str, width: usize, indent: &str, hanging: &str) -> Vec<String> {
-    let mut lines = Vec::new();
-    let mut line = indent.to_owned();
-    let mut is_empty = true;
-    for word in text.split(' ') {
-        if !is_empty && line.chars().count() + 1 + word.chars().count() > width {
-            lines.push(std::mem::replace(&mut line, hanging.to_owned()));
-            is_empty = true;
-        }
-        if !is_empty {
-            line.push(' ');
-        }
-        line.push_str(word);
-        is_empty = false;
-    }
-    lines.push(line);
-    lines
+    // A value must stay in one piece, so that it can be searched for.
+    let options = Options::new(width).break_words(false).word_splitter(WordSplitter::NoHyphenation);
+    // Another crate may enable the features that change these two defaults.
+    let options = options.word_separator(WordSeparator::AsciiSpace).wrap_algorithm(WrapAlgorithm::FirstFit);
+    let lines = textwrap::wrap(text, options.initial_indent(indent).subsequent_indent(hanging));
+    lines.into_iter().map(String::from).collect()
 }
 
 /// Escapes and quotes `text`, and shortens it to `room` columns.

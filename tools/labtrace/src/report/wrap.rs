@@ -1,5 +1,8 @@
 //! The word wrapper of every report and screen.
 
+use textwrap::WordSeparator;
+use textwrap::core::{Word, break_words};
+use textwrap::wrap_algorithms::wrap_first_fit;
 use unicode_width::UnicodeWidthChar;
 
 /// The number of terminal columns of `text`. A Chinese character takes two.
@@ -33,27 +36,18 @@ pub(super) enum LongWords {
     Overflow,
 }
 
-/// Wraps one line. `widths` are those of the first piece, and of the others.
+/// Wraps one line into slices of it. `widths` are those of the first piece, and of the others.
 pub(super) fn wrap_line(mut rest: &str, widths: [usize; 2], long_words: LongWords) -> Vec<&str> {
-    let mut pieces = Vec::new();
-    while let Some(first) = rest.chars().next() {
-        let limit = prefix_within(rest, widths[usize::from(!pieces.is_empty())]).len().max(first.len_utf8());
-        if limit == rest.len() {
-            break;
-        }
-        let space = if rest[limit..].starts_with(' ') { Some(limit) } else { rest[..limit].rfind(' ') };
-        let end = match (space.filter(|&at| !rest[..at].trim().is_empty()), long_words) {
-            (Some(space), _) => space,
-            (None, LongWords::Break) => limit,
-            (None, LongWords::Overflow) => match rest[limit..].find(' ') {
-                Some(space) => limit + space,
-                None => break,
-            },
-        };
-        pieces.push(rest[..end].trim_end());
-        rest = rest[end..].trim_start();
+    let mut words: Vec<Word<'_>> = WordSeparator::AsciiSpace.find_words(rest).collect();
+    if long_words == LongWords::Break {
+        words = break_words(words, widths[0].min(widths[1]));
     }
-    pieces.push(rest);
+    let mut pieces = Vec::new();
+    for words in wrap_first_fit(&words, &widths.map(|width| width as f64)) {
+        let (piece, after) = rest.split_at(words.iter().map(|word| word.len() + word.whitespace.len()).sum());
+        pieces.push(piece.trim_end_matches(' '));
+        rest = after;
+    }
     pieces
 }
 

@@ -17,7 +17,7 @@ use crate::class::scores::corrections::{Adjustment, POINTS_MAX};
 use crate::class::scores::report::Report;
 use crate::class::verdicts::facts::Facts;
 use crate::class::verdicts::unscored::Unscored;
-use crate::stderr::{folded, say};
+use crate::stderr::folded;
 
 const TABLE: &str = "the adjustments";
 
@@ -78,8 +78,7 @@ impl Adjustments {
     pub(crate) fn read(file: &Path, authors: &[Author], class: &[Unscored]) -> Result<Adjustments, Error> {
         let refusal =
             |why: String| Error::Usage(folded(&format!("{}: {why}.\nNothing was changed.", file.display())));
-        let table = Table::read(file)?;
-        table.guess().iter().for_each(|guess| say(&folded(&format!("{}: {guess}", file.display()))));
+        let table = Table::read(file, |title| is_called(title, "adjustment") || is_called(title, "reason"))?;
         let new = Adjustments(table.by_line());
         let heading = parse(&new.0).map_err(refusal)?.heading;
         rows::check_comments(&new.0, heading, &new.contents(&[])).map_err(refusal)?;
@@ -276,9 +275,13 @@ fn match_rows(rows: &[Vec<String>], authors: &[Author]) -> Result<Matches, Strin
     Ok(matches)
 }
 
+fn is_called(title: &str, column: &str) -> bool {
+    letters(title).trim_end_matches('s') == column
+}
+
 fn parse(rows: &[Vec<String>]) -> Result<Parsed, String> {
     let places = |row: &[String], column: &str| {
-        Vec::from_iter((0..row.len()).filter(|&at| letters(&row[at]).trim_end_matches('s') == column))
+        Vec::from_iter((0..row.len()).filter(|&at| is_called(&row[at], column)))
     };
     let heading =
         heading(rows, |row| places(row, "adjustment").len() + places(row, "reason").len() > 1).unwrap_or(0);

@@ -44,10 +44,10 @@ pub(crate) struct Matches {
 }
 
 impl LateDays {
-    /// Reads the table in `file`. Also returns a warning for the user, if there is one.
-    pub(crate) fn read(file: &Path) -> Result<(LateDays, Option<String>), Error> {
-        let table = Table::read(file)?;
-        let rows = table.by_line();
+    /// Reads the table in `file`.
+    pub(crate) fn read(file: &Path) -> Result<LateDays, Error> {
+        let rows =
+            Table::read(file, |title| COLUMNS.iter().any(|column| is_called(title, column)))?.by_line();
         people_in(&rows).map_err(|why| {
             Error::Usage(folded(&format!(
                 "{}: {why}. The table needs the columns name and days_late, and may have attempts",
@@ -57,22 +57,18 @@ impl LateDays {
         rows::check_comments(&rows, heading_of(&rows), &contents(&rows, &[])).map_err(|why| {
             Error::Usage(folded(&format!("{}: {why}.\nNothing was changed.", file.display())))
         })?;
-        let guess = table.guess().map(|guess| format!("{}: {guess}", file.display()));
-        Ok((LateDays(rows), guess))
+        Ok(LateDays(rows))
     }
 
     /// Reads the file that `--metadata` names, and warns about mismatches between it and the submissions.
     pub(crate) fn given(file: &Path, authors: &[Author]) -> Result<LateDays, Error> {
-        let (late, guess) = if file.extension().is_some_and(|extension| extension == "json") {
+        let late = if file.extension().is_some_and(|extension| extension == "json") {
             let submissions: BTreeSet<&String> = authors.iter().map(|author| &author.submission).collect();
             let submissions: Vec<String> = submissions.into_iter().cloned().collect();
-            (LateDays(super::gradescope_metadata::table(file, &submissions)?), None)
+            LateDays(super::gradescope_metadata::table(file, &submissions)?)
         } else {
             LateDays::read(file)?
         };
-        if let Some(guess) = guess {
-            say(&guess);
-        }
         let Matches { unused, by_id, only_names, .. } = late.of(authors)?;
         let mut lines: Vec<String> = by_id.iter().map(|line| format!("note: {line}")).collect();
         lines.extend(unused.iter().map(|unused| format!("unused: {unused}")));
@@ -178,8 +174,12 @@ fn contents(rows: &[Vec<String>], authors: &[Author]) -> rows::Contents {
 /// The people in a table, the numbers in each row unless they are blank, and a line on each column or row that is not read.
 type Parsed = (Roster, BTreeMap<usize, Option<HandedIn>>, Vec<String>);
 
+fn is_called(title: &str, column: &str) -> bool {
+    plain(title).replace([' ', '-'], "_") == column
+}
+
 fn place(titles: &[String], column: &str) -> Option<usize> {
-    titles.iter().position(|title| plain(title).replace([' ', '-'], "_") == column)
+    titles.iter().position(|title| is_called(title, column))
 }
 
 /// The index of the row with the titles.
@@ -241,7 +241,7 @@ mod tests {
     /// The late days of each submission, and the unused rows.
     fn read(text: &str, submissions: &[&str]) -> Result<(Vec<u32>, Vec<String>), String> {
         let submissions: Vec<String> = submissions.iter().map(|name| (*name).into()).collect();
-        let rows = Table::parse(text.as_bytes())?.rows;
+        let rows = Table::of(text)?.rows;
         people_in(&rows)?;
         let found = LateDays(rows).of(&authors(&submissions, &BTreeMap::new()));
         let Matches { handed_in: found, unused, .. } =
@@ -265,7 +265,7 @@ mod tests {
             "line 1 of the table of late days: Lab 2",
         ];
         assert_eq!(read(table, &["Ann", "cal"]).unwrap(), (vec![2, 0], unused.map(String::from).into()));
-        let (_, rows, _) = people_in(&Table::parse(table.as_bytes()).unwrap().rows).unwrap();
+        let (_, rows, _) = people_in(&Table::of(table).unwrap().rows).unwrap();
         assert_eq!(rows[&2], Some(HandedIn { days_late: 2, attempts: 3 }));
         assert_eq!(days("who,days_late\nann,1\n", &["ann"]), [1]);
         let refused = |text: &str| read(text, &["ann"]).unwrap_err();
@@ -283,7 +283,7 @@ mod tests {
         let removed = |old: &[Vec<String>], new: &[Vec<String>]| {
             LateDays(new.into()).removed_from(&LateDays(old.into()), &[])
         };
-        let rows = |text: &str| Table::parse(text.as_bytes()).unwrap().by_line();
+        let rows = |text: &str| Table::of(text).unwrap().by_line();
         let old = rows("first name,last name,days_late,attempts\nKim,Lee,1,2\n");
         let resaved = rows("Attempts;Days late;Last name;First name;remark\n2;1,0;Lee;Kim;ill\n");
         assert_eq!(removed(&old, &resaved), [""; 0]);

@@ -27,8 +27,7 @@ pub(super) struct Column {
 impl Column {
     /// Finds the column with this full or short title. A column with a maximum is preferred to one without.
     pub(super) fn find(rows: &[Vec<String>], title: &str) -> Result<Column, String> {
-        let wanted = plain(title);
-        let is_meant = |cell: &String| plain(cell) == wanted || short_title(&plain(cell)) == Some(&wanted);
+        let is_meant = |cell: &String| is_called(cell, title);
         let heading = heading(rows, |row| row.iter().any(is_meant))
             .ok_or_else(|| format!("there is no column called '{title}'"))?;
         let places = (0..rows[heading].len()).filter(|&place| is_meant(&rows[heading][place]));
@@ -55,6 +54,13 @@ impl Column {
         let maximum = number(stated).filter(|maximum| *maximum > 0.0);
         maximum.ok_or_else(|| format!("its maximum, '{stated}', is not clearly a positive number of points"))
     }
+}
+
+/// True if `title` is the full or the short title in this cell.
+pub(super) fn is_called(cell: &str, title: &str) -> bool {
+    let cell = plain(cell);
+    let title = plain(title);
+    cell == title || short_title(&cell) == Some(&title)
 }
 
 /// A normalized title without what the course system has added to it.
@@ -124,7 +130,8 @@ mod tests {
     use crate::class::roster::csv::Table;
 
     fn find(text: &str, title: &str) -> Result<(usize, f64), String> {
-        let column = Column::find(&Table::parse(text.as_bytes())?.rows, title)?;
+        let column =
+            Column::find(&Table::parse(text.as_bytes(), |cell| is_called(cell, title))?.rows, title)?;
         Ok((column.place, column.maximum()?))
     }
 

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use lab::Error;
 
-use super::column::{Column, has_decimal_comma, is_numeric, is_points_possible, number};
+use super::column::{Column, has_decimal_comma, is_called, is_numeric, is_points_possible, number};
 use super::input::Graded;
 use super::summary::{Summary, Topic};
 use crate::class::results_folder::plan::Plan;
-use crate::class::roster::authors::{Author, assign};
+use crate::class::roster::authors::{Author, assign, begins_pairs};
 use crate::class::roster::csv::Table;
 use crate::class::roster::matcher::Roster;
 use crate::class::roster::names::plain;
@@ -87,7 +87,7 @@ pub(super) fn filled(
     plan.submissions = names.into_iter().collect();
     let mut authors = plan.authors();
     if let Some(file) = &arguments.names {
-        let rows = Table::read(file)?.by_line();
+        let rows = Table::read(file, |cell| begins_pairs(cell, &plan.submissions))?.by_line();
         let used = assign(&mut authors, &rows).map_err(|why| usage(file, why))?;
         let unused = others(&file.display().to_string(), &rows, |row| used.contains(&row));
         summary.extend(
@@ -96,8 +96,8 @@ pub(super) fn filled(
         );
     }
     let file = arguments.gradebook.as_deref().unwrap_or(Path::new(""));
-    let table = Table::read(file)?;
-    summary.extend(Topic::Note, table.guess().map(|guess| format!("{}: {guess}", file.display())));
+    let column = arguments.column.as_deref().unwrap_or_default();
+    let table = Table::read(file, |title| is_called(title, column))?;
     fill(table, arguments, &authors, class, summary).map_err(|why| usage(file, why))
 }
 
@@ -264,13 +264,19 @@ Participant 9,Kim Lee,,5
         let submissions: Vec<String> = class.iter().map(|graded| graded.name.clone()).collect();
         let mut authors = authors(&submissions, &BTreeMap::new());
         if !names.is_empty() {
-            assign(&mut authors, &Table::parse(names.as_bytes()).unwrap().rows).unwrap();
+            assign(&mut authors, &Table::of(names).unwrap().rows).unwrap();
         }
         let plan = Plan { assignment: Some(Assignment::default()), ..Plan::default() };
         let mut summary = Summary::of(&Class { plan, ..Class::default() }, Path::new(""), class);
-        let filled =
-            fill(Table::parse(text.as_bytes()).unwrap(), arguments, &authors, class, &mut summary).unwrap();
-        let rows = Table::parse(&filled.table).unwrap().rows;
+        let filled = fill(
+            Table::parse(text.as_bytes(), |cell| is_called(cell, "Raft")).unwrap(),
+            arguments,
+            &authors,
+            class,
+            &mut summary,
+        )
+        .unwrap();
+        let rows = Table::parse(&filled.table, |cell| is_called(cell, "Raft")).unwrap().rows;
         let place = Column::find(&rows, arguments.column.as_deref().unwrap()).unwrap().place;
         let cells: Vec<&str> =
             rows[1..].iter().filter(|row| !is_points_possible(row)).map(|row| &*row[place]).collect();
@@ -290,13 +296,8 @@ Participant 9,Kim Lee,,5
     fn one_column_is_filled_and_all_else_stays() {
         let authors = authors(&["enagy".into()], &BTreeMap::new());
         let mut summary = Summary::default();
-        let filled = fill(
-            Table::parse(CANVAS.as_bytes()).unwrap(),
-            &column("Raft"),
-            &authors,
-            &class(&["enagy"]),
-            &mut summary,
-        );
+        let filled =
+            fill(Table::of(CANVAS).unwrap(), &column("Raft"), &authors, &class(&["enagy"]), &mut summary);
         assert_eq!(String::from_utf8(filled.unwrap().table).unwrap(), CANVAS.replace(",9,,", ",9,1,"));
         assert_eq!(summary.totals, "1 filled, 0 skipped, 0 replaced, 0 unmatched");
     }
@@ -361,7 +362,7 @@ Participant 9,Kim Lee,,5
     #[test]
     fn a_row_of_names_is_used_only_if_it_decides_something() {
         let used = |names: &str| {
-            let rows = Table::parse(names.as_bytes()).unwrap().by_line();
+            let rows = Table::of(names).unwrap().by_line();
             assign(&mut authors(&["lab-eva".into(), "lab-kim".into()], &BTreeMap::new()), &rows).unwrap()
         };
         assert_eq!(used("submission,student\n\nlab-eva,enagy\nlab-lee,lkim\nlab-kim,\n"), [0, 2, 4].into());
@@ -390,7 +391,7 @@ Participant 9,Kim Lee,,5
         assert_eq!(with(&class(&["my-lab-Eva-N", "my-lab-kim", "my-lab-dropped-lee"]), roster), "1|2|");
         let conflicting = "identifier,github_username\nenagy,eva\nklee,kim\nlkim,kim\nENagy,eva\n";
         assert_eq!(with(&class(&["lab-eva", "lab-kim"]), conflicting), "1||");
-        let turned = Table::parse(b"who,what\nenagy,x\n").unwrap().rows;
+        let turned = Table::of(b"who,what\nenagy,x\n").unwrap().rows;
         assert!(assign(&mut authors(&["x".into()], &BTreeMap::new()), &turned).is_err());
     }
 
@@ -403,13 +404,8 @@ Participant 9,Kim Lee,,5
         let german = "Student;Raft (9)\nPoints Possible;12,5\nenagy;\n";
         assert_eq!(entered(german, &column("Raft"), &class, "").0, "7,5");
         let unstated = "Email address,Assignment: Raft (Real)\nenagy@uni.example,-\n";
-        let refused = fill(
-            Table::parse(unstated.as_bytes()).unwrap(),
-            &column("Raft"),
-            &[],
-            &class,
-            &mut Summary::default(),
-        );
+        let refused =
+            fill(Table::of(unstated).unwrap(), &column("Raft"), &[], &class, &mut Summary::default());
         assert!(refused.err().unwrap().contains("--out-of"));
         let out_of = GradebookArguments { out_of: Some(100.0), ..column("Raft") };
         assert_eq!(entered(unstated, &out_of, &class, "").0, "60");

@@ -7,10 +7,10 @@ use std::fs;
 use lab::kit::Kit;
 use lab::students::{is_graded, modules};
 use labgrading::bytes_hash;
+use labgrading::text::decode_lossily;
 
 use super::files::{folders_of, split};
 use super::unpack::Contents;
-use crate::class::roster::csv::text_of;
 
 /// The maximum number of files in all candidates.
 const FILES_MAX: usize = 500;
@@ -107,7 +107,7 @@ impl<'a> Candidate<'a> {
             .map(|(inner, path)| (format!("{module}/{inner}"), path))
             .filter(|(destination, _)| is_graded(destination))
             .collect();
-        let (hash, text) = (&sources[main].hash, text_of(sources[main].content).0);
+        let (hash, text) = (&sources[main].hash, decode_lossily(sources[main].content));
         let is_declared = |path: &&str| {
             let child = path[folder.len()..].split(['/', '.']).next().unwrap_or_default();
             text.contains(&format!("mod {child};"))
@@ -139,7 +139,7 @@ pub(super) fn versions_by_content(
     let skeletons = Vec::from_iter(needed.iter().map(read));
     let declarations = Vec::from_iter(skeletons.iter().flat_map(|skeleton| declarations(skeleton)));
     let is_version = |content: &[u8]| {
-        let text = text_of(content).0;
+        let text = decode_lossily(content);
         let is_declared = |declaration: &String| {
             let mut rests = text.split(declaration.as_str()).skip(1);
             rests.any(|rest| rest.trim_start().starts_with(['{', '(', ';', '<']))
@@ -157,7 +157,7 @@ pub(super) fn versions_by_content(
 
 /// How a skeleton's public structs and their trait implementations begin, as in `impl RaftServer for Raft`.
 fn declarations(skeleton: &[u8]) -> Vec<String> {
-    let (text, structs) = (text_of(skeleton).0, structs(skeleton));
+    let (text, structs) = (decode_lossily(skeleton), structs(skeleton));
     let headers =
         text.lines().filter(|line| line.starts_with("impl ")).map(|line| line.trim_end_matches([' ', '{']));
     let implementations =
@@ -179,12 +179,12 @@ pub(super) fn by_name(path: &str) -> Option<&'static str> {
 fn structs(content: &[u8]) -> BTreeSet<String> {
     let name =
         |line: &str| Some(line.strip_prefix("pub struct ")?.split([' ', '<', '(', '{', ';']).next()?.into());
-    text_of(content).0.lines().filter_map(name).collect()
+    decode_lossily(content).lines().filter_map(name).collect()
 }
 
 /// A hash that ignores the encoding, line endings and trailing whitespace.
 fn text_hash(content: &[u8]) -> String {
     let text: String =
-        text_of(content).0.trim_end().lines().flat_map(|line| [line.trim_end(), "\n"]).collect();
+        decode_lossily(content).trim_end().lines().flat_map(|line| [line.trim_end(), "\n"]).collect();
     bytes_hash(text.as_bytes())
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use lab::kit::Kit;
 use lab::students::modules;
-use labgrading::text::Encoding;
+use labgrading::text::decode_lossily;
 
 use super::candidates::{self, Candidate, Sources, by_name};
 use super::files::{
@@ -16,7 +16,6 @@ use super::files::{
 };
 use super::kit_copies::KitCopies;
 use super::unpack::Contents;
-use crate::class::roster::csv::text_of;
 use crate::folder::stem;
 use crate::stderr::shortened;
 
@@ -204,8 +203,6 @@ fn ignored(
 
 /// The compiler accepts only UTF-8. An umlaut in a comment should not cost any points.
 fn as_utf8(content: &[u8]) -> Vec<u8> {
-    match text_of(content) {
-        (_, Some(Encoding::Utf8 { .. })) => content.to_vec(),
-        (text, _) => text.into_bytes(),
-    }
+    // A valid file keeps its byte-order mark, and so its hash.
+    if str::from_utf8(content).is_ok() { content.to_vec() } else { decode_lossily(content).into_bytes() }
 }

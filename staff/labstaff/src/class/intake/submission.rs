@@ -140,10 +140,13 @@ mod tests {
     #[test]
     fn a_file_is_read_in_whatever_encoding_it_was_saved() {
         let source = "// Jörg\n";
-        let utf16 = source.encode_utf16().flat_map(u16::to_le_bytes);
-        let saved =
-            [[0xff, 0xfe].into_iter().chain(utf16).collect(), b"// J\xf6rg\n".to_vec(), source.into()];
-        for bytes in saved {
+        let saved = [
+            (source.into(), source),
+            (labgrading::text::utf16(source), source),
+            // Windows-1252. The comment is garbled, but the file compiles.
+            (b"// J\xf6rg\n".to_vec(), "// J\u{fffd}rg\n"),
+        ];
+        for (bytes, source) in saved {
             let folder = tempfile::tempdir().unwrap();
             fs::write(folder.path().join("raft.rs"), bytes).unwrap();
             let submission = Submission::read(&kit(), &[folder.path().into()], &modules().collect()).unwrap();

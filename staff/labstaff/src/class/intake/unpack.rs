@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 use lab::Error;
 use lab::kit::pristine::ORIGINAL;
 use lab::os::archive::{Entry, SIZE_MAX, read_within, stays_inside};
+use labgrading::text::decode_lossily;
 use labworktree::{below, readable};
 
 use super::archives::{ARCHIVES_MAX, Budget, GZIP, ZIP};
 use super::files::{NOT_GRADED, TOO_LARGE, UNOPENED, is_skipped, may_be_work, split, split_git_path};
-use crate::class::roster::csv::text_of;
 use crate::class::roster::systems;
 use crate::folder::file_name;
 
@@ -130,7 +130,7 @@ fn unpack(
     }
     // Office documents are archives too, and their parts are not worth listing.
     let has_code = |content: &Vec<u8>| {
-        let text = text_of(content).0;
+        let text = decode_lossily(content);
         text.contains("pub struct ") || text.contains("impl ")
     };
     if has_work(&files) || files.values().flatten().any(has_code) { Ok(files) } else { only(Err(NOT_GRADED)) }

@@ -192,6 +192,14 @@ fn columns_at<const N: usize>(
     columns
 }
 
+/// True if a table of names can have this cell in its first row: as a title, or without titles as a submission.
+pub(crate) fn begins_pairs(cell: &str, submissions: &[String]) -> bool {
+    let title = letters(cell);
+    PAIR.contains(&&*title)
+        || GITHUB_CLASSROOM.contains(&&*title)
+        || submissions.iter().any(|name| name == cell.trim())
+}
+
 /// The pairs of submission and student in a table of names.
 fn pairs(rows: &[Vec<String>], submissions: &BTreeSet<String>) -> Result<Columns<2>, String> {
     if let Some(pairs) = columns(rows, PAIR) {

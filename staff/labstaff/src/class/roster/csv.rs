@@ -1,61 +1,70 @@
-//! Reads CSV files saved by spreadsheet programs, and writes them back in the same dialect and encoding.
+//! Reads CSV files saved by spreadsheet programs, and writes them back in the same dialect.
 //!
-//! Cells may be separated by commas, semicolons or tabs, and any line ending is accepted. The encoding may be UTF-8,
-//! UTF-16, or Windows-1252, which Excel uses for "CSV" in Western Europe.
+//! Cells may be separated by commas, semicolons or tabs, and any line ending is accepted.
 
 use std::fs;
 use std::path::Path;
 
-use csv_core::{ReadRecordResult, ReaderBuilder};
-use encoding_rs::WINDOWS_1252;
+use csv::{ReaderBuilder, StringRecordsIntoIter, Terminator, WriterBuilder};
+use encoding_rs::{Encoding, UTF_8};
 use lab::Error;
-use labgrading::text::{Encoding, decode, encode};
+use labgrading::text::{decode, utf16};
+
+use crate::stderr::folded;
+
+/// The titles of the columns are in one of this many first rows. Some tables begin with a caption.
+const HEADING_WITHIN: usize = 5;
 
 /// A table.
 #[derive(Clone, Debug)]
 pub(crate) struct Table {
     pub(crate) rows: Vec<Vec<String>>,
-    /// `None` if the encoding was not recognized and Windows-1252 was assumed.
-    encoding: Option<Encoding>,
+    /// The encoding that the file's byte-order mark names, if it has one.
+    marked: Option<&'static Encoding>,
     /// The index of the line on which each row starts. Blank lines have no row, and a cell may span several.
     lines: Vec<usize>,
-    separator: char,
-    line_end: &'static str,
-    /// True if the first line declares the separator, as in `sep=;`.
-    names_separator: bool,
+    separator: u8,
+    line_end: Terminator,
 }
 
 impl Table {
-    /// Reads a table from a file.
+    /// Reads a table from a file. `is_title` recognizes the titles of the columns that the caller looks for.
     ///
     /// # Errors
     ///
     /// If the file cannot be read or parsed.
-    pub(crate) fn read(file: &Path) -> Result<Table, Error> {
+    pub(crate) fn read(file: &Path, is_title: impl Fn(&str) -> bool) -> Result<Table, Error> {
         let bytes = fs::read(file).map_err(|error| Error::file("read", file, &error))?;
-        Table::parse(&bytes).map_err(|why| Error::Usage(format!("{}: {why}", file.display())))
+        Table::parse(&bytes, is_title)
+            .map_err(|why| Error::Usage(folded(&format!("{}: {why}", file.display()))))
     }
 
     /// Parses a table.
     ///
     /// # Errors
     ///
-    /// If the input is a workbook, or contains an unclosed quotation mark.
-    pub(crate) fn parse(bytes: &[u8]) -> Result<Table, String> {
+    /// If the input is a workbook, is not Unicode, or contains an unclosed quotation mark.
+    pub(crate) fn parse(bytes: &[u8], is_title: impl Fn(&str) -> bool) -> Result<Table, String> {
         if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
-            return Err("this is a workbook; save it as CSV in your spreadsheet program".into());
+            return Err("this is a workbook; save it as CSV UTF-8 in your spreadsheet program".into());
         }
-        let (text, encoding) = text_of(bytes);
-        let line_end = ["\r\n", "\n", "\r"].into_iter().find(|end| text.contains(end)).unwrap_or("\n");
-        let first = text.lines().next().unwrap_or_default();
-        let named = first.strip_prefix("sep=").and_then(|rest| rest.chars().next());
-        let separator = named.filter(char::is_ascii).unwrap_or_else(|| separator_of(&text));
-        let (mut lines, mut rows): (Vec<_>, Vec<_>) = rows_of(&text, separator as u8)?.into_iter().unzip();
-        if named.is_some() {
-            rows.remove(0);
-            lines.remove(0);
-        }
-        Ok(Table { rows, lines, encoding, separator, line_end, names_separator: named.is_some() })
+        let text = decode(bytes)
+            .map_err(|why| format!("{why}; save it as CSV UTF-8 in your spreadsheet program"))?;
+        let line_end = match (text.contains('\r'), text.contains('\n')) {
+            (true, true) if text.contains("\r\n") => Terminator::CRLF,
+            (true, false) => Terminator::Any(b'\r'),
+            _ => Terminator::Any(b'\n'),
+        };
+        let separator = separator_of(&text, is_title);
+        let (lines, rows) = rows_of(&text, separator)?.into_iter().unzip();
+        let marked = Encoding::for_bom(bytes).map(|(encoding, _)| encoding);
+        Ok(Table { rows, marked, lines, separator, line_end })
+    }
+
+    /// Parses a table of a test, whose first row is its widest.
+    #[cfg(test)]
+    pub(crate) fn of(text: impl AsRef<[u8]>) -> Result<Table, String> {
+        Table::parse(text.as_ref(), |_| false)
     }
 
     /// The rows, padded with empty ones so that the index of each is that of its line.
@@ -73,107 +82,73 @@ impl Table {
         self.rows = padded.into_iter().filter(|row| !row.is_empty()).collect();
     }
 
-    /// A warning for the user if the encoding had to be guessed.
-    pub(crate) fn guess(&self) -> Option<&'static str> {
-        self.encoding
-            .is_none()
-            .then_some("this file is not Unicode; it was read as Western European (Windows-1252)")
-    }
-
-    /// Serializes the table in its original dialect and encoding.
+    /// Serializes the table in its original dialect.
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
-        let mut text = String::new();
-        if self.names_separator {
-            text += &format!("sep={}{}", self.separator, self.line_end);
-        }
-        for row in &self.rows {
-            text += &(line_with(row.iter().cloned(), self.separator) + self.line_end);
-        }
-        match self.encoding {
-            Some(encoding) => encode(&text, encoding),
-            None => WINDOWS_1252.encode(&text).0.into_owned(),
+        let text = written(&self.rows, self.separator, self.line_end);
+        match self.marked {
+            None => text.into_bytes(),
+            Some(encoding) if encoding == UTF_8 => format!("\u{feff}{text}").into_bytes(),
+            Some(_) => utf16(&text),
         }
     }
 }
 
-/// The index of the first row that satisfies `is_heading`. Some tables begin with a title.
+/// The index of the first row that satisfies `is_heading`.
 pub(crate) fn heading(rows: &[Vec<String>], is_heading: impl Fn(&[String]) -> bool) -> Option<usize> {
-    const TITLES_MAX: usize = 5;
-    (0..rows.len()).filter(|&row| !rows[row].is_empty()).take(TITLES_MAX).find(|&row| is_heading(&rows[row]))
-}
-
-/// Decodes text. If the encoding is not recognized, falls back to Windows-1252 and reports it as `None`.
-pub(crate) fn text_of(bytes: &[u8]) -> (String, Option<Encoding>) {
-    match decode(bytes) {
-        Some((text, encoding)) => (text, Some(encoding)),
-        None => (WINDOWS_1252.decode_without_bom_handling(bytes).0.into_owned(), None),
-    }
+    (0..rows.len())
+        .filter(|&row| !rows[row].is_empty())
+        .take(HEADING_WITHIN)
+        .find(|&row| is_heading(&rows[row]))
 }
 
 /// Formats a comma-separated row.
 pub(crate) fn line(cells: impl IntoIterator<Item = String>) -> String {
-    line_with(cells, ',') + "\n"
+    written(&[cells.into_iter().collect()], b',', Terminator::Any(b'\n'))
 }
 
-fn line_with(cells: impl IntoIterator<Item = String>, separator: char) -> String {
-    let quoted = |cell: String| match cell.contains(['"', separator, '\n', '\r']) {
-        true => format!("\"{}\"", cell.replace('"', "\"\"")),
-        false => cell,
-    };
-    cells.into_iter().map(quoted).collect::<Vec<_>>().join(&separator.to_string())
+fn written(rows: &[Vec<String>], separator: u8, line_end: Terminator) -> String {
+    let mut writer =
+        WriterBuilder::new().flexible(true).delimiter(separator).terminator(line_end).from_writer(Vec::new());
+    for row in rows {
+        writer.write_record(row).expect("a vector can be written to");
+    }
+    let bytes = writer.into_inner().expect("a vector can be written to");
+    String::from_utf8(bytes).expect("the cells are text")
 }
 
-/// The most frequent separator in the first few lines.
-fn separator_of(text: &str) -> char {
-    const LINES: usize = 5;
-    let count = |separator: char| {
-        let mut is_quoted = false;
-        let lines = text.lines().take(LINES).flat_map(str::chars);
-        let found = lines.filter(|&letter| {
-            is_quoted ^= letter == '"';
-            letter == separator && !is_quoted
-        });
-        found.count()
+fn records(text: &str, separator: u8) -> StringRecordsIntoIter<&[u8]> {
+    ReaderBuilder::new()
+        .has_headers(false)
+        .flexible(true)
+        .delimiter(separator)
+        .from_reader(text.as_bytes())
+        .into_records()
+}
+
+/// The separator under which one of the first rows has the most titles, and then the most cells.
+fn separator_of(text: &str, is_title: impl Fn(&str) -> bool) -> u8 {
+    let best_row = |&separator: &u8| {
+        let rows = records(text, separator).take(HEADING_WITHIN).flatten();
+        rows.map(|row| (row.iter().filter(|cell| is_title(cell)).count(), row.len())).max()
     };
     // On a tie, the last separator wins.
-    ['\t', ';', ','].into_iter().max_by_key(|&separator| count(separator)).unwrap_or(',')
+    b"\t;,".iter().copied().max_by_key(best_row).expect("there are three")
 }
 
 /// Each row, after the index of its first line.
 fn rows_of(text: &str, separator: u8) -> Result<Vec<(usize, Vec<String>)>, String> {
     let line_end = if text.contains('\n') { '\n' } else { '\r' };
+    let mut rows: Vec<(usize, Vec<String>)> = Vec::new();
     let mut line = 0;
-    let mut offset = 0;
-    let mut reader = ReaderBuilder::new().delimiter(separator).build();
-    let (mut input, mut rows) = (text.as_bytes(), Vec::new());
-    let (mut output, mut ends) = (vec![0; text.len() + 1], vec![0; text.len() + 1]);
-    let (mut written, mut count) = (0, 0);
-    loop {
-        let (result, read, wrote, ended) =
-            reader.read_record(input, &mut output[written..], &mut ends[count..]);
-        (input, written, count) = (&input[read..], written + wrote, count + ended);
-        match result {
-            // The next call sees empty input and finishes the last row.
-            ReadRecordResult::InputEmpty => {}
-            ReadRecordResult::Record => {
-                let mut start = 0;
-                let cells = ends[..count].iter().map(|&end| {
-                    let cell = String::from_utf8_lossy(&output[start..end]).into_owned();
-                    start = end;
-                    cell
-                });
-                let source = &text[offset..text.len() - input.len()];
-                let blank = source.len() - source.trim_start_matches(['\r', '\n']).len();
-                rows.push((line + source[..blank].matches(line_end).count(), cells.collect::<Vec<String>>()));
-                line += source.matches(line_end).count();
-                offset += source.len();
-                (written, count) = (0, 0);
-            }
-            ReadRecordResult::End => break,
-            ReadRecordResult::OutputFull | ReadRecordResult::OutputEndsFull => {
-                unreachable!("no row is longer than the text")
-            }
-        }
+    let mut counted = 0;
+    for record in records(text, separator) {
+        let record = record.map_err(|error| error.to_string())?;
+        // A record's position is before the blank lines above it.
+        let offset = record.position().map_or(counted, |position| position.byte() as usize);
+        let start = text.len() - text[offset..].trim_start_matches(['\r', '\n']).len();
+        line += text[counted..start].matches(line_end).count();
+        counted = start;
+        rows.push((line, record.iter().map(String::from).collect()));
     }
     let is_open = text.matches('"').count() % 2 == 1
         && rows.last().is_some_and(|(_, row)| row.iter().any(|cell| cell.contains(['\n', '\r'])));
@@ -188,7 +163,7 @@ mod tests {
     fn a_row_keeps_its_line() {
         for end in ["\n", "\r\n", "\r"] {
             let text = "\na,b\n\n\"c\nd\",e\nf,g".replace('\n', end);
-            let rows = Table::parse(text.as_bytes()).unwrap().by_line();
+            let rows = Table::of(text).unwrap().by_line();
             assert_eq!(rows.iter().map(Vec::len).collect::<Vec<_>>(), [0, 2, 0, 2, 0, 2], "{end:?}");
         }
     }
@@ -197,32 +172,27 @@ mod tests {
     fn what_was_written_is_read_again() {
         let cells = ["plain", "", "a, b", "say \"no\"", "two\nlines", " space "].map(str::to_owned);
         let text = line(cells.clone()) + &line(["x".into()]);
-        assert_eq!(Table::parse(text.as_bytes()).unwrap().rows, [cells.to_vec(), vec!["x".into()]]);
-        assert!(Table::parse(b"").unwrap().rows.is_empty());
-        assert_eq!(Table::parse(b"a,b\nc,\"d\ne,f\n").unwrap_err(), "a quotation mark is not closed");
-        assert!(Table::parse(b"PK\x03\x04...").unwrap_err().contains("save it as CSV"));
+        assert_eq!(Table::of(text).unwrap().rows, [cells.to_vec(), vec!["x".into()]]);
+        assert!(Table::of("").unwrap().rows.is_empty());
+        assert_eq!(Table::of("a,b\nc,\"d\ne,f\n").unwrap_err(), "a quotation mark is not closed");
+        assert!(Table::of(b"PK\x03\x04...").unwrap_err().contains("save it as CSV"));
     }
 
     #[test]
     fn a_table_is_read_and_written_back_however_it_was_saved() {
-        let (utf8, marked) = (Encoding::Utf8 { mark: false }, Encoding::Utf8 { mark: true });
         let text = "Student,ID\r\n\"Müller, Jörg\",7\r\n";
-        let german = "sep=;\r\nStudent;ID\r\nMüller, Jörg;7\r\n";
-        let tabs = "Student\tID\nMüller, Jörg\t7\n";
         let saved = [
-            encode(text, utf8),
-            encode(text, marked),
-            encode(&text.replace("\r\n", "\n"), utf8),
-            encode(&text.replace("\r\n", "\r"), marked),
-            encode(german, marked),
-            encode(tabs, Encoding::Utf16 { little: true }),
-            WINDOWS_1252.encode(text).0.into_owned(),
+            text.into(),
+            format!("\u{feff}{text}").into(),
+            text.replace("\r\n", "\n").into(),
+            text.replace("\r\n", "\r").into(),
+            "\u{feff}sep=;\r\nStudent;ID\r\nMüller, Jörg;7\r\n".into(),
+            utf16("Student\tID\nMüller, Jörg\t7\n"),
         ];
         for bytes in saved {
-            let table = Table::parse(&bytes).unwrap();
-            assert_eq!(table.rows, [["Student", "ID"], ["Müller, Jörg", "7"]]);
+            let table = Table::parse(&bytes, |title| title == "ID").unwrap();
+            assert_eq!(table.rows[table.rows.len() - 2..], [["Student", "ID"], ["Müller, Jörg", "7"]]);
             assert_eq!(table.to_bytes(), bytes);
-            assert_eq!(table.guess().is_some(), decode(&bytes).is_none());
         }
     }
 }

@@ -127,6 +127,33 @@ fn all_exports_agree_and_a_reason_stays_text() {
 }
 
 #[test]
+fn commas_in_a_reason_do_not_change_the_separator() {
+    let course = course();
+    course.grade(TESTS).unwrap();
+    course.write(
+        "a.csv",
+        "name;adjustment;reason\nBo Beta;3;Tests 1, 2, 3, 4, 5 and 6 were unfair, see the mail\n",
+    );
+    assert_eq!(grades(&course, "--adjustments @a.csv"), ["7/7", "7/7"]);
+    let page = fs::read_to_string(course.path("out/betabo_102_9002/index.html")).unwrap();
+    assert!(page.contains("Tests 1, 2, 3, 4, 5 and 6 were unfair, see the mail"), "{page}");
+}
+
+#[test]
+fn a_table_in_a_legacy_encoding_is_refused_with_its_line() {
+    let course = course();
+    course.grade(TESTS).unwrap();
+    let before = files(&course);
+    for encoding in [encoding_rs::GBK, encoding_rs::WINDOWS_1252] {
+        let (bytes, ..) = encoding.encode("name,adjustment,reason\nBo Beta,3,申诉成立，补三分 é\n");
+        fs::write(course.path("a.csv"), bytes).unwrap();
+        let error = course.collect_with("--adjustments @a.csv").unwrap_err().to_string().replace("\n  ", " ");
+        assert!(error.contains("line 2 is not UTF-8 text; save it as CSV UTF-8"), "{error}");
+        assert_eq!(files(&course), before);
+    }
+}
+
+#[test]
 fn bad_input_is_named_and_changes_nothing() {
     let course = course();
     course.hand_in(&[

@@ -135,7 +135,7 @@ impl Course {
     pub(super) fn fill(&self, options: &str) -> Result<(Vec<String>, String), Error> {
         let (text, summary) =
             self.export("canvas", &format!("--gradebook @gradebook.csv --column Grade {options}"))?;
-        let rows = Table::parse(text.as_bytes()).unwrap().rows;
+        let rows = Table::of(text).unwrap().rows;
         let students = rows[1..].iter().filter(|row| row[0] != "Points Possible");
         Ok((students.map(|row| row.last().unwrap().clone()).collect(), summary))
     }

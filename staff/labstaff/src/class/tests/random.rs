@@ -259,7 +259,7 @@ fn late_days(
     file: &Path,
 ) -> Option<BTreeMap<String, u32>> {
     fs::write(file, table(system, late, "days_late", |student| student.points.to_string())).unwrap();
-    let found = LateDays::read(file).unwrap().0.of(authors).ok()?.handed_in;
+    let found = LateDays::read(file).unwrap().of(authors).ok()?.handed_in;
     Some(found.into_iter().map(|(name, handed_in)| (name, handed_in.days_late)).collect())
 }
 

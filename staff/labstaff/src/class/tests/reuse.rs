@@ -8,7 +8,7 @@ use super::samples::kit_file;
 #[test]
 fn a_result_depends_on_the_options() {
     let course = ann_and_bob();
-    let options = ["--without lint,kernel", "--without kernel --without words", "", "", "--pages 9"];
+    let options = ["--without lint,kernel", "--without kernel --without lint", "", "", "--pages 9"];
     assert_eq!(options.map(|option| course.grade(&format!("2a {option}")).unwrap()), [2, 0, 2, 0, 2]);
     assert_refused(course.grade("2a --only ann --without lint"), "the same tests and options");
     course.grade("2a --shard 1/2 --without lint").unwrap();

@@ -24,8 +24,7 @@ pub fn released_catalog(kit: &Kit) -> Result<Catalog, Error> {
 pub fn released_text(kit: &Kit, file: &str) -> Result<String, Error> {
     let path = kit.root().join(file);
     let content = fs::read(&path).map_err(|error| Error::file("read", &path, &error))?;
-    let (text, _) =
-        labgrading::text::decode(&content).ok_or_else(|| Error::Usage(format!("{file} is not text")))?;
+    let text = labgrading::text::decode(&content).map_err(|why| Error::Usage(format!("{file}: {why}")))?;
     let released = for_students(text.as_bytes()).map_err(|why| Error::Usage(format!("{file}, {why}")))?;
     Ok(String::from_utf8_lossy(&released).into())
 }

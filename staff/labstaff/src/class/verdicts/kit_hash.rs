@@ -89,7 +89,7 @@ fn is_unused(path: &Path) -> bool {
 
 /// The values in a catalogue, except for the policy, which each assignment keeps for itself.
 fn without_policy(catalog: &[u8]) -> Option<Vec<u8>> {
-    let mut catalog: toml::Table = labgrading::text::decode(catalog)?.0.parse().ok()?;
+    let mut catalog: toml::Table = labgrading::text::decode(catalog).ok()?.parse().ok()?;
     catalog.remove("policy");
     serde_json::to_vec(&catalog).ok()
 }

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use lab::os::archive::gzip;
-use labgrading::text::{Encoding, encode};
+use labgrading::text::utf16;
 use labrelease::student_kit;
 
 use super::*;
@@ -90,7 +90,7 @@ fn a_copy_is_found_in_any_form() {
         ("handouts/a.patch", kit_file("staff/steps/2b-4-matched.patch")),
         ("handouts/a.json", serde_json::to_vec(&server).unwrap()),
         ("handouts/a.html", format!("<pre>{html}</pre>").into()),
-        ("handouts/a.txt", encode(&good, Encoding::Utf16 { little: true })),
+        ("handouts/a.txt", utf16(&good)),
         ("handouts/a.txt", [b"// J\xf6rg\n", good.as_bytes()].concat()),
         ("handouts/a.txt", [b"Attachment\r\n", &wrapped[..]].concat()),
         ("handouts/a.png", zip(&[("target/x", good.as_bytes())])),
@@ -208,7 +208,7 @@ fn gradebooks_are_not_released() {
         "\u{feff}Student;ID;Labs\r\n    Points Possible;;100\r\n",
         "First name\tLast name\tAssignment: Lab 2 (Real)\nA\tB\t-\n",
     ] {
-        for content in [table.into(), encode(table, Encoding::Utf16 { little: true })] {
+        for content in [table.into(), utf16(table)] {
             assert!(refusal("handouts/a.txt", content).contains("students' grades"), "{table}");
         }
     }

@@ -255,7 +255,7 @@ fn names(stages: &[&Stage]) -> String {
 }
 
 fn tell(sentence: &str) {
-    for line in terminal::wrapped(sentence, terminal::width()) {
+    for line in labtrace::report::wrap(sentence, terminal::width()) {
         put(format_args!("{line}\n"));
     }
 }

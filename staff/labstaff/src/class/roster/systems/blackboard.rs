@@ -5,7 +5,8 @@
 use std::fs;
 use std::path::Path;
 
-use crate::class::roster::csv::text_of;
+use labgrading::text::decode_lossily;
+
 use crate::class::roster::identity::{Download, Identity, Kind, Submitter};
 
 const TIME: &str = "0000-00-00-00-00-00";
@@ -28,7 +29,7 @@ pub(super) fn is_receipt(name: &str) -> bool {
 /// The author of a submission, from the first line of its receipt: `Name: Eva Nagy (enagy)`.
 pub(super) fn submitter(folder: &Path, submission: &str) -> Option<Submitter> {
     let prefix = parse(submission)?.prefix;
-    let (text, _) = text_of(&fs::read(folder.join(format!("{prefix}.txt"))).ok()?);
+    let text = decode_lossily(&fs::read(folder.join(format!("{prefix}.txt"))).ok()?);
     let (_, author) = text.lines().next()?.split_once(':')?;
     let (name, login) = author.trim().strip_suffix(')')?.rsplit_once('(')?;
     let submitter = Submitter { name: name.trim().into(), login: login.into(), ..Submitter::default() };

@@ -6,9 +6,9 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
+use labgrading::text::decode_lossily;
 use yaml_rust2::{Yaml, YamlLoader};
 
-use crate::class::roster::csv::text_of;
 use crate::class::roster::identity::{Submitter, Submitters};
 
 pub(super) const METADATA: &str = "submission_metadata.yml";
@@ -19,7 +19,7 @@ pub(super) fn submitters(folder: &Path) -> Result<Submitters, String> {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Submitters::new()),
         read => read.map_err(|error| error.to_string())?,
     };
-    let documents = YamlLoader::load_from_str(&text_of(&bytes).0).map_err(|error| error.to_string())?;
+    let documents = YamlLoader::load_from_str(&decode_lossily(&bytes)).map_err(|error| error.to_string())?;
     let submissions = documents.first().and_then(Yaml::as_hash).ok_or("it does not list submissions")?;
     let submitter = |entry: &Yaml| Submitter {
         name: text(&entry[":name"]),
