@@ -7,7 +7,6 @@ pub mod answers;
 mod output;
 mod skeleton;
 pub mod student_kit;
-#[doc(hidden)]
 pub mod tasks;
 
 use lab::Error;

@@ -10,7 +10,7 @@ pub const FAILED: u8 = 1;
 pub(crate) const WRONG_USAGE: u8 = 2;
 
 /// The kit, the toolchain or the machine is at fault.
-pub const KIT_FAILED: u8 = 3;
+pub(crate) const KIT_FAILED: u8 = 3;
 
 /// There is no verdict: the user interrupted the command, or a history could not be decided.
 pub(crate) const UNDECIDED: u8 = 4;

@@ -43,7 +43,7 @@ pub fn up_to_lab(id: &str) -> Vec<&'static Lab> {
 }
 
 /// True if the lab with this id uses another lab's code.
-pub fn builds_on_another(id: &str) -> bool {
+pub(crate) fn builds_on_another(id: &str) -> bool {
     up_to_lab(id).len() > 1
 }
 

@@ -18,7 +18,8 @@ pub use self::lab::Lab;
 use self::lab::lab_of;
 pub use self::policy::{Credit, Faults, Policy, Precautions};
 pub use self::released::{END_OF_CORE, standard_stages};
-pub use self::stage::{Requirement, Scope, Stage};
+pub(crate) use self::stage::Requirement;
+pub use self::stage::{Scope, Stage};
 
 /// All stages and their tests, in course order.
 #[derive(Clone, Debug)]
@@ -68,7 +69,7 @@ pub struct Test {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownName {
     /// The name.
-    pub name: String,
+    pub(crate) name: String,
     /// Similar existing names, closest first.
     pub nearest: Vec<String>,
 }
@@ -121,7 +122,7 @@ impl Test {
     }
 
     /// Encodes the test as one line. [`Test::from_line`] is hundreds of times faster than parsing the catalogue.
-    pub fn to_line(&self) -> String {
+    pub(crate) fn to_line(&self) -> String {
         serde_json::to_string(self).expect("its fields are numbers and strings")
     }
 

@@ -59,19 +59,16 @@ impl Hints {
     }
 
     /// The IDs of the rules that a checkpoint's hints explain; `None` if the file does not list them.
-    #[doc(hidden)]
     pub fn rules_of(&self, test: &Test) -> Option<&[String]> {
         self.teaches.get(&test.id).map(Vec::as_slice)
     }
 
     /// The hints for a failure in a test's race phase.
-    #[doc(hidden)]
     pub fn of_races(&self) -> Option<&HintLevels> {
         self.general.get("race")
     }
 
     /// The name and the hints of a failure that any test can have, such as a panic, by the ID of its rule.
-    #[doc(hidden)]
     pub fn general(&self, rule: &str) -> Option<(&str, &HintLevels)> {
         self.general.iter().find_map(|(name, levels)| {
             let rules = self.teaches.get(&format!("general::{name}"))?;

@@ -181,11 +181,9 @@ pub const OWN_MESSAGES: &str = "own_messages";
 pub const FIRST_WAIT: &str = "first_wait_s";
 
 /// The probe of a test that spreads its cases over 20 seeds.
-#[doc(hidden)]
 pub const ENUMERATED_PROBE: &str = "cases are enumerated";
 
 /// The probe of a run that had no time left for some of its enumerated cases.
-#[doc(hidden)]
 pub const TRUNCATED_PROBE: &str = "enumeration is truncated";
 
 /// The environment variable that enables the harness's coverage probes.

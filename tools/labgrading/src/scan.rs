@@ -79,7 +79,6 @@ fn block<'a>(tokens: &[Token<'a>]) -> Vec<Token<'a>> {
 }
 
 /// Replaces the comments in `code` with spaces. All byte offsets and line numbers stay the same.
-#[doc(hidden)]
 pub fn blank_comments(code: &str) -> String {
     let mut blanked = String::new();
     for Token { text, start } in tokens(code).into_iter().chain([Token { text: "", start: code.len() }]) {

@@ -8,7 +8,7 @@ use encoding_rs::UTF_8;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NotUnicode {
     /// The number of the first line that cannot be decoded.
-    pub line: usize,
+    pub(crate) line: usize,
 }
 
 impl Display for NotUnicode {

@@ -14,7 +14,6 @@ const FCOMMENT: u8 = 0x10;
 
 /// What a file contains. Output replaces only earlier output of the same kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Kind {
     /// A gzipped trace.
     Trace,
@@ -73,7 +72,6 @@ impl Kind {
     }
 
     /// True if `file` has a signature of this kind, even if it has been edited since.
-    #[doc(hidden)]
     pub fn is_named_in(self, file: &[u8]) -> bool {
         let signature = self.signature(&[]);
         let name = signature.trim_end_matches('0').as_bytes();

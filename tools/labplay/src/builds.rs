@@ -102,7 +102,7 @@ impl Builds {
         lock(&self.status).building = true;
         let mut log = String::new();
         let product = match task {
-            Task::BuildRunner => scenario::build_for(kit, Code::STUDENT, subject, Some(&mut log))
+            Task::BuildRunner => scenario::build(kit, Code::STUDENT, subject, Some(&mut log))
                 .and_then(|built| Runner::install(kit, &built, Code::STUDENT.suffix))
                 .map(Product::Runner),
             Task::RunTest(run) => record_test(kit, run, &mut log).map(Product::Trace),

@@ -17,7 +17,6 @@ use crate::scenario::{Action, MessageId, Point};
 
 /// An event at which a further step could inject a fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Site {
     /// This message was sent on a link that is not cut.
     Sent(MessageId),

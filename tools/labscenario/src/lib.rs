@@ -25,8 +25,8 @@ mod search;
 
 pub use self::events::Site;
 pub use self::outcome::{ClockReading, Outcome, Skip};
-pub use self::parse::{BYTES_MAX, ParseError};
+pub use self::parse::BYTES_MAX;
 pub use self::runner::{Execution, Runner};
-pub use self::scenario::{Action, MessageId, Operation, Point, Scenario, Step, Target, Trigger, Unlock};
+pub use self::scenario::{Action, MessageId, Operation, Point, Scenario, Step, Target, Trigger};
 pub use self::search::{Conclusion, Ending, Search, serve_search};
 pub use self::support::Support;

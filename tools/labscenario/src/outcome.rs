@@ -13,7 +13,6 @@ pub(crate) type Outcomes = Arc<Mutex<Vec<Outcome>>>;
 
 /// What became of a step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Outcome {
     /// When its action fired, or why it was skipped.
     pub fired: Result<Duration, String>,
@@ -55,22 +54,20 @@ impl Outcome {
 
 /// A server's clock, just after an action has stopped, started or advanced it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ClockReading {
     /// The server.
-    pub server: ServerId,
+    pub(crate) server: ServerId,
     /// The time of the reading, in microseconds.
     pub at_us: u64,
     /// The time on the server's clock.
-    pub local_us: u64,
+    pub(crate) local_us: u64,
     /// True if the clock is stopped.
-    pub held: bool,
+    pub(crate) held: bool,
 }
 
 /// Why an action was skipped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "reason", content = "server", rename_all = "snake_case")]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "`Display` describes each variant")]
 pub enum Skip {
     RunEnded,

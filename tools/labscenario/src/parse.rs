@@ -36,12 +36,11 @@ const SMART_QUOTES: [char; 3] = ['“', '”', '„'];
 
 /// Why a text is not a scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct ParseError {
     /// The offending line, counting from 1.
-    pub line: usize,
+    pub(crate) line: usize,
     /// The cause.
-    pub message: String,
+    pub(crate) message: String,
 }
 
 impl Display for ParseError {

@@ -34,7 +34,6 @@ pub struct Runner {
 
 /// The result of a scenario.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Execution {
     /// The trace hash, which does not depend on recording.
     pub hash: u64,

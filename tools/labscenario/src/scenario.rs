@@ -16,7 +16,6 @@ pub(crate) const VERSION: &str = "1";
 
 /// A cluster, and what happens to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Scenario {
     /// Determines the servers' random numbers, and thus their election timeouts.
     pub seed: u64,
@@ -38,7 +37,6 @@ pub struct Scenario {
 
 /// An action, and when it fires.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Step {
     /// Its line in the file, counting from 1; 0 if it was not parsed.
     pub line: usize,
@@ -52,7 +50,6 @@ pub struct Step {
 
 /// Something that an action can wait for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Trigger {
     /// The next time that a server reaches this point.
     Server(Target, Point),
@@ -63,7 +60,6 @@ pub enum Trigger {
 
 /// A point in a server's execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Point {
     /// It is about to save. The action must crash or restart it.
     BeforeSave,
@@ -75,7 +71,6 @@ pub enum Point {
 
 /// A reference to a server or a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Target {
     /// This server.
     Server(ServerId),
@@ -87,7 +82,6 @@ pub enum Target {
 
 /// Something that a scenario does to its cluster. An `S` refers to a server, or to either end of a link.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Action<S = Target> {
     /// Passes a command to `start`.
     Submit(S, String),
@@ -133,7 +127,6 @@ pub enum Action<S = Target> {
 
 /// A client's operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Operation {
     /// Reads the value.
     Get,
@@ -145,16 +138,15 @@ pub enum Operation {
 
 /// Identifies the release of a lock by the source line or the function that took it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct Unlock {
     /// The file's name, without its folder.
-    pub file: String,
+    pub(crate) file: String,
     /// The line; 0 if there is a `function`.
-    pub line: u32,
+    pub(crate) line: u32,
     /// Its position among the server's further unlocks of this line or function, counting from 1.
-    pub ordinal: usize,
+    pub(crate) ordinal: usize,
     /// A traced function. Unlike a line, it survives an edit.
-    pub function: Option<String>,
+    pub(crate) function: Option<String>,
 }
 
 /// The last part of a path, on any platform.
@@ -164,21 +156,20 @@ pub(crate) fn file_name(path: &str) -> &str {
 
 /// Identifies a message independently of the traffic on other links.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct MessageId {
     /// The sender.
-    pub from: ServerId,
+    pub(crate) from: ServerId,
     /// The receiver.
-    pub to: ServerId,
+    pub(crate) to: ServerId,
     /// The kind of the request, such as `AppendEntries`.
     pub kind: Cow<'static, str>,
     /// True for a reply.
-    pub is_reply: bool,
+    pub(crate) is_reply: bool,
     /// Its position among the messages that agree in all other fields, counting from 1.
-    pub ordinal: usize,
+    pub(crate) ordinal: usize,
     /// True if the caller is a client: `from` for a request, and `to` for a reply.
     #[serde(default)]
-    pub is_clients: bool,
+    pub(crate) is_clients: bool,
 }
 
 impl MessageId {

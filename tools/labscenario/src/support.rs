@@ -24,14 +24,13 @@ const STUCK_AFTER: Duration = Duration::from_millis(500);
 
 /// What the code under test supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Support {
     /// True if a command reaches no `todo!` (2B).
     pub submit: bool,
     /// True if the servers also save their state (2C).
     pub restart: bool,
     /// True if the servers use the paper's messages.
-    pub standard_messages: bool,
+    pub(crate) standard_messages: bool,
 }
 
 impl Support {

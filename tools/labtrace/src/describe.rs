@@ -35,11 +35,6 @@ impl Line {
     }
 }
 
-/// Appends `end` to a line, truncating the line if the result would be too long.
-pub fn cut(line: String, end: &str) -> String {
-    cut_to(&line, end, LINE_MAX)
-}
-
 pub(crate) fn cut_to(line: &str, end: &str, limit: usize) -> String {
     abridged(line, limit.saturating_sub(end.len())) + end
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::outline::Outline;
 
 /// A Raft term.
-pub type Term = u64;
+pub(crate) type Term = u64;
 
 /// A 1-based log index; 0 means none.
 pub type Index = usize;
@@ -218,7 +218,7 @@ impl Event {
     }
 
     /// If this event concerns a message, the index of its send event.
-    pub fn sending(&self) -> Option<usize> {
+    pub(crate) fn sending(&self) -> Option<usize> {
         match self.deed {
             EventKind::Received { sent }
             | EventKind::Lost { sent }

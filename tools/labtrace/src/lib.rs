@@ -26,13 +26,13 @@
 //! shorten  syntax                  how a long value is cut; the form of a statement
 //! ```
 
-#[doc(hidden)]
+#[allow(missing_docs)]
 pub mod analysis;
 mod append_reply;
 mod causes;
 mod describe;
 mod event;
-#[doc(hidden)]
+#[allow(missing_docs)]
 pub mod execution;
 mod file;
 mod groups;
@@ -41,33 +41,34 @@ mod log_commands;
 mod meaning;
 mod outline;
 mod raft_fields;
-#[doc(hidden)]
+#[allow(missing_docs)]
 pub mod report;
-#[doc(hidden)]
+#[allow(missing_docs)]
 pub mod requests;
 mod row;
 mod server_state;
 mod setup;
 mod shards;
 mod shorten;
-#[doc(hidden)]
+#[allow(missing_docs)]
 pub mod steps;
-#[doc(hidden)]
+#[allow(missing_docs)]
 mod syntax;
 #[cfg(test)]
 mod tests;
 mod trace;
 mod unwatched;
-#[doc(hidden)]
+#[allow(missing_docs)]
 pub mod variables;
 mod watching;
 mod write_text;
 
 pub use self::analysis::FailurePoint;
-pub use self::describe::{Line, cut, seconds};
+pub use self::describe::{Line, seconds};
 pub use self::event::{
-    Bytes, Call, Direction, EntryId, Event, EventKind, Index, Message, Payload, Saved, Stall, Term, micros,
+    Bytes, Call, Direction, EntryId, Event, EventKind, Index, Message, Payload, Saved, Stall, micros,
 };
+pub use self::file::{Diagnosis, Path, steps as stored_steps};
 pub use self::file::{Operation, Run, ShardTimeline, StateSpan, TraceFile, Unreadable, Verdict};
 pub use self::groups::{Group, renamed};
 pub use self::meaning::Subject;
@@ -75,11 +76,6 @@ pub use self::outline::{Entries, Outline};
 pub use self::report::in_columns;
 pub use self::row::{Kind, Row};
 pub use self::shards::{ShardChange, ShardEvent, ShardOwnership};
-pub use self::trace::{Linearization, Trace, Writer};
-
-#[doc(hidden)]
-pub use self::file::{Diagnosis, Path, steps as stored_steps};
-#[doc(hidden)]
-pub use self::log_commands::has_marks;
 pub use self::trace::note_end_of_fault;
+pub use self::trace::{Linearization, Trace, Writer};
 pub use self::unwatched::{FULL_TRACE, choose_gap, note_gap};

@@ -195,12 +195,6 @@ impl<'a> Values<'a> {
     }
 }
 
-/// True if a command contains all of `marks`. This does not identify its operation: see
-/// [`Trace::operations_by_command`].
-pub fn has_marks(command: &[u8], marks: &[Vec<u8>]) -> bool {
-    !marks.is_empty() && marks.iter().all(|mark| contains(command, mark))
-}
-
 fn contains(bytes: &[u8], part: &[u8]) -> bool {
     part.is_empty() || bytes.windows(part.len()).any(|window| window == part)
 }

@@ -7,7 +7,6 @@ use crate::variables::{Field, RAFT};
 /// Reports compare subjects, so their order matters: those up to `Timer` concern elections, and those from `Service` on
 /// are not variables of the Raft paper.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Subject {
     /// The current term.
     Term,

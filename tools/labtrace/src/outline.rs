@@ -46,7 +46,7 @@ pub struct Entries {
 
 impl Outline {
     /// The sender's term.
-    pub fn term(&self) -> Term {
+    pub(crate) fn term(&self) -> Term {
         match *self {
             Outline::Vote { term, .. } | Outline::Append { term, .. } | Outline::Snapshot { term, .. } => {
                 term
@@ -55,7 +55,7 @@ impl Outline {
     }
 
     /// True for requests that only a leader sends.
-    pub fn is_leaders(&self) -> bool {
+    pub(crate) fn is_leaders(&self) -> bool {
         !matches!(self, Outline::Vote { .. })
     }
 

@@ -228,7 +228,7 @@ impl Event {
 
 impl Trace {
     /// An event as it appears in a trace file.
-    pub fn row(&self, place: usize) -> Row<'_> {
+    pub(crate) fn row(&self, place: usize) -> Row<'_> {
         let event = &self.events[place];
         let sending = event.sending().map_or(event, |sent| &self.events[sent]);
         let kind = Kind::of(&event.deed);

@@ -45,9 +45,9 @@ pub struct ShardOwnership {
     /// The group's letter.
     pub group: char,
     /// The number of the configuration that assigns the shard to the group.
-    pub number: u64,
+    pub(crate) number: u64,
     /// When that configuration was appended to the configuration log.
-    pub assigned_us: u64,
+    pub(crate) assigned_us: u64,
     /// When the group replied to Install.
     pub installed_us: Option<u64>,
     /// When it replied to Freeze.

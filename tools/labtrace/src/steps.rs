@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::syntax::{Span, StatementKind, Syntax};
+pub use crate::syntax::{StatementKind, Syntax};
 
 /// An activation keeps at most this many steps: the first and the last.
 pub const STEPS_MAX: usize = 2_000;
@@ -106,7 +106,7 @@ impl Step {
 
 impl Frame {
     /// The frames above this one, innermost first, each with the statement that it is running.
-    pub fn callers(&self) -> impl Iterator<Item = &(Arc<Frame>, usize)> {
+    pub(crate) fn callers(&self) -> impl Iterator<Item = &(Arc<Frame>, usize)> {
         std::iter::successors(self.caller.as_ref(), |(frame, _)| frame.caller.as_ref())
     }
 }

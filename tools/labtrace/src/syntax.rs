@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 /// The line and the column at which some code begins, and those after its end. All count from 1.
-pub type Span = [usize; 4];
+pub(crate) type Span = [usize; 4];
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]

@@ -12,11 +12,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::analysis::{Question, Symptom, divergence};
+use crate::event::Term;
 use crate::report::in_columns;
 use crate::trace::EVENTS_MAX;
 use crate::{
     Direction, Entries, EntryId, EventKind, FailurePoint, Kind, Message, Outline, Payload, Run, Saved, Stall,
-    Term, Trace, TraceFile, Unreadable, Verdict, Writer,
+    Trace, TraceFile, Unreadable, Verdict, Writer,
 };
 
 const NO_ENTRY: EntryId = EntryId { index: 0, term: 0 };

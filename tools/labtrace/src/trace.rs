@@ -30,11 +30,11 @@ pub struct Trace {
     /// The number of servers.
     pub servers: usize,
     /// Linearizations that explain the clients' operations.
-    pub orders: Vec<Linearization>,
+    pub(crate) orders: Vec<Linearization>,
     /// The numbers of the operations that prove the history non-linearizable.
-    pub proof: Vec<usize>,
+    pub(crate) proof: Vec<usize>,
     /// All migration steps since the start of the run.
-    pub shards: Vec<ShardEvent>,
+    pub(crate) shards: Vec<ShardEvent>,
     /// The shard involved in the failure.
     pub failed_shard: Option<usize>,
     /// The first action of each thread after a stall.
@@ -130,7 +130,7 @@ impl Trace {
     }
 
     /// What was unusual about the run at time `at`, as clauses: recorded facts and drifting clocks.
-    pub fn setup_at(&self, at: Duration) -> Vec<String> {
+    pub(crate) fn setup_at(&self, at: Duration) -> Vec<String> {
         self.setup.describe(at, &self.names)
     }
 
@@ -147,7 +147,7 @@ impl Trace {
     }
 
     /// What the recording lacks, and why.
-    pub fn omissions(&self) -> &[String] {
+    pub(crate) fn omissions(&self) -> &[String] {
         &self.omissions
     }
 
@@ -171,7 +171,7 @@ impl Trace {
         Group::all(&names[..self.servers.min(names.len())])
     }
 
-    #[doc(hidden)]
+    /// True if the servers form several groups, as in lab 4.
     pub fn has_groups(&self) -> bool {
         self.groups().next().is_some()
     }
@@ -214,7 +214,7 @@ impl Trace {
     }
 
     /// The group whose servers `text` mentions, if there is exactly one.
-    pub fn group_named_in(&self, text: &str) -> Option<Group> {
+    pub(crate) fn group_named_in(&self, text: &str) -> Option<Group> {
         let mut groups = self.nodes_named_in(text).filter_map(|node| self.group_of(node));
         groups.next().filter(|&first| groups.all(|group| group == first))
     }
@@ -272,7 +272,6 @@ impl Writer {
     }
 
     /// Drops the oldest events until at most `count` remain. No more can be added afterwards.
-    #[doc(hidden)]
     pub fn keep_last(&mut self, count: usize) {
         while self.trace.events.len() > count {
             self.trace.forget_half();

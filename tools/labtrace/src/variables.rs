@@ -94,9 +94,9 @@ pub struct Write {
 /// Replaces `removed` elements from position `start` on with `added` others, and leaves the last `kept`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Splice {
-    pub start: usize,
+    pub(crate) start: usize,
     pub removed: usize,
-    pub added: usize,
+    pub(crate) added: usize,
     pub kept: usize,
 }
 

@@ -9,7 +9,6 @@ use crate::groups::Group;
 use crate::trace::{Trace, Writer};
 use crate::variables::{Update, Watching};
 
-#[doc(hidden)]
 impl Writer {
     /// The number of events added so far, including dropped ones. It is the next event's serial number.
     pub fn added(&self) -> usize {
@@ -55,25 +54,29 @@ impl Writer {
         }
     }
 
+    /// Records a change to a watched variable.
     pub fn update(&mut self, update: Update) {
         self.trace.updates.push(update);
     }
 
+    /// Records the threads' waits and statements.
     pub fn set_execution(&mut self, execution: Execution) {
         self.trace.execution = execution;
     }
 
+    /// Records what the failure involves.
     pub fn set_involved(&mut self, involved: Involvement) {
         self.trace.involved = involved;
     }
 
+    /// Records how much of the servers' variables was watched.
     pub fn set_watching(&mut self, watching: Watching) {
         self.trace.watching = self.trace.watching.max(watching);
     }
 }
 
-#[doc(hidden)]
 impl Trace {
+    /// How much of the servers' variables was recorded.
     pub fn watching(&self) -> Watching {
         self.watching
     }
@@ -137,6 +140,7 @@ impl Trace {
             .unwrap_or_default()
     }
 
+    /// The nodes that the failure involves.
     pub fn involved(&self) -> &[usize] {
         &self.involved.nodes
     }

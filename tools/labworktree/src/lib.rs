@@ -26,7 +26,6 @@ use labgrading::bytes_hash;
 pub use self::read::read_kit;
 use self::read::read_sources;
 use self::seed::copy_with_time;
-#[doc(hidden)]
 pub use self::seed::{Builds, seed, seed_all};
 pub use self::walk::{below, readable};
 
@@ -131,7 +130,7 @@ impl WorkTree {
     }
 
     /// If nothing has been built in this tree yet, copies the libraries that `kit` has built, which saves minutes.
-    pub fn seed_from(&self, kit: &Kit) -> Result<(), Error> {
+    pub(crate) fn seed_from(&self, kit: &Kit) -> Result<(), Error> {
         if !self.copy.target().exists() {
             self.lay_over(&Overlay::default())?;
             seed(kit, &self.copy, Builds::Tests, |path| {

@@ -42,7 +42,6 @@ const SCRIPT_SOURCES: [&str; 2] = ["build.rs", "src/text.rs"];
 
 /// What the copy is going to build.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Builds {
     /// Test programs.
     Tests,

@@ -113,7 +113,7 @@ impl Source for InPlaceOfReference<'_> {
         }
         let tree = WorkTree::of(kit, &[])?;
         tree.lay_over(&overlay)?;
-        Runner::install(kit, &build::scenario::build_for(tree.kit(), SOLUTION, subject, None)?, &options)
+        Runner::install(kit, &build::scenario::build(tree.kit(), SOLUTION, subject, None)?, &options)
             .map(Some)
     }
 }

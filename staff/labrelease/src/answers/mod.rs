@@ -11,7 +11,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use lab::students::{SourceFile, is_graded, labs};
 
-pub use self::finding::Finding;
+pub(crate) use self::finding::Finding;
 use self::finding::Subject;
 use self::tokens::{Item, Token, is_keyword, is_word, items, tokenize, without_markup};
 use crate::skeleton::{GIVEN, given_in, without_todo};
@@ -101,11 +101,6 @@ impl Detector {
                 self.implementors.extend(block.header.last().map(|token| token.text.into()));
             }
         }
-    }
-
-    /// The first sign of an answer in the file at `path`, whatever its format and text encoding.
-    pub fn find(&self, path: &str, content: &[u8]) -> Option<Finding> {
-        self.find_all(path, content).into_iter().min_by_key(|finding| finding.source.is_none())
     }
 
     /// Every function, trait implementation and excerpt in that file that seems to be an answer.

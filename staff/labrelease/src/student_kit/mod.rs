@@ -243,7 +243,6 @@ fn name_members(root: &Path, files: &mut Files) -> Result<(), String> {
 }
 
 /// Removes the tests from a Rust file or a manifest, as [`files`] does after [`for_students`].
-#[doc(hidden)]
 pub fn without_tests(path: &Path, content: &[u8]) -> Vec<u8> {
     match path.ends_with("Cargo.toml") {
         true => manifest::without_tests("", content).unwrap_or_else(|_| content.to_owned()),

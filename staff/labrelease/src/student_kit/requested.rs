@@ -60,11 +60,6 @@ impl Requested {
         requested
     }
 
-    /// Adds paths that an option has asked for.
-    pub fn add<'a>(&mut self, paths: impl IntoIterator<Item = &'a String>) {
-        self.paths.extend(paths.into_iter().cloned());
-    }
-
     /// True if `path`, or a folder or an archive that contains it, was asked for.
     pub fn covers(&self, path: &str) -> bool {
         self.paths.iter().any(|requested| is_within(path, requested))

@@ -14,7 +14,6 @@ const BACKUPS: [&str; 9] = ["bak", "backup", "old", "orig", "rej", "save", "swo"
 
 /// The untracked files in the folders from which a student kit is made.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Untracked {
     /// Backups, and Rust files in a lab's crate that are not compiled.
     pub left_out: Vec<String>,

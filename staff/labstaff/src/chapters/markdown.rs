@@ -77,7 +77,7 @@ impl Block {
     }
 
     /// False for code, comments and the keys above hints, which are the same in every language.
-    pub fn is_in_words(&self) -> bool {
+    pub(crate) fn is_in_words(&self) -> bool {
         let is_key =
             self.text.ends_with('[') || self.text.starts_with(['[', ']']) && self.text.ends_with(']');
         let is_code = self.text.starts_with("```") && !self.text.starts_with(PSEUDOCODE);

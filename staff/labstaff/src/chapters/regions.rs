@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use lab::Error;
 
 /// How the marker before a region begins.
-pub const BEGIN: &str = "<!-- kit: ";
+pub(crate) const BEGIN: &str = "<!-- kit: ";
 const MARK_END: &str = " -->";
 /// The marker after a region.
-pub const END: &str = "<!-- kit: end -->";
+pub(crate) const END: &str = "<!-- kit: end -->";
 
 /// The path of the chapters folder within the kit.
 pub const CHAPTERS: &str = "handouts/src";

@@ -19,7 +19,7 @@ use labgrading::Catalog;
 pub use self::args::{Invocation, definition};
 use self::args::{MAINTENANCE, Request, StaffCommand};
 pub use self::groups::STAFF_GROUPS;
-pub use self::runs::{RunCommand, Source};
+pub use self::runs::Source;
 pub use self::which_run::Implementation;
 use crate::class::commands::collect::{self, CollectArguments};
 use crate::class::commands::{grade, interview, similar};

@@ -81,7 +81,7 @@ impl Source for WhichRun {
         if code == Code::STUDENT {
             return Ok(None);
         }
-        Runner::install(kit, &build::scenario::build_for(kit, code, subject, None)?, code.suffix).map(Some)
+        Runner::install(kit, &build::scenario::build(kit, code, subject, None)?, code.suffix).map(Some)
     }
 
     fn run_cluster(

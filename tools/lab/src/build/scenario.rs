@@ -13,7 +13,6 @@ const PACKAGE: &str = "labscenario";
 
 /// The code that a scenario runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Subject {
     /// Lab 2 only, so lab 3 need not compile.
     Raft,
@@ -47,31 +46,13 @@ impl Subject {
     }
 }
 
-/// Hashes the files of `code` that [`build`] uses.
-///
-/// # Errors
-///
-/// If they cannot be read.
-pub fn source(kit: &Kit, code: Code) -> Result<String, Error> {
-    kit.source(code, Subject::Raft.lab())
-}
-
-/// Calls [`build_for`] for Raft alone.
-///
-/// # Errors
-///
-/// As for [`super::stages`].
-pub fn build(kit: &Kit, code: Code, log: Option<&mut String>) -> Result<PathBuf, Error> {
-    build_for(kit, code, Subject::Raft, log)
-}
-
 /// Builds the binary and returns its path. Compiler errors go to `log` if given, and otherwise to standard error.
 /// Warnings about unrepeatable code are always printed, because every action reruns the scenario.
 ///
 /// # Errors
 ///
 /// As for [`super::stages`].
-pub fn build_for(
+pub fn build(
     kit: &Kit,
     code: Code,
     subject: Subject,

@@ -23,10 +23,10 @@ pub struct DrawArguments {
     pub run: RecordedRun,
     /// The time range.
     #[command(flatten)]
-    pub part: Part,
+    pub(crate) part: Part,
     /// The SVG file to write.
     #[arg(long, value_name = "FILE")]
-    pub out: PathBuf,
+    pub(crate) out: PathBuf,
 }
 
 /// Draws part of a run as a static diagram. A scenario runs on `runner`, if given, instead of the student's code.

@@ -46,12 +46,11 @@ pub use self::draw::{DrawArguments, draw};
 pub use self::groups::{CommandGroup, grouped_commands, with_grouped_help};
 pub use self::parse::parse_count;
 pub use self::play::{PlayArguments, play, record_test};
-#[doc(hidden)]
 pub use self::quiz::QuizArguments;
 pub use self::replay::replay;
 pub use self::run_kind::RunKind;
 pub use self::search::{SearchArguments, search};
-pub use self::select_run::{Part, RecordedRun, RunArguments};
+pub use self::select_run::{RecordedRun, RunArguments};
 pub use self::status::status;
 pub use self::test::{TestArguments, test};
 pub use self::trace::{TraceArguments, trace};

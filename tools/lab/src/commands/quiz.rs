@@ -21,7 +21,6 @@ copy of your files, and is not graded.";
 // Clap would print a doc comment in place of the command's description.
 #[allow(missing_docs)]
 #[derive(Args, Debug)]
-#[non_exhaustive]
 pub struct QuizArguments {
     /// A stage from 2a to 3b. Default: all of these that you have written.
     #[arg(value_name = "STAGE")]

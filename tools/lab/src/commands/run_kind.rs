@@ -11,7 +11,6 @@ const START: u64 = 128 << 10;
 
 /// The ways to name a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum RunKind {
     /// A test ID, which may not be in the catalogue.
     Test,

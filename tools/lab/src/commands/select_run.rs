@@ -23,11 +23,11 @@ use crate::terminal::progress::Progress;
 #[derive(Debug)]
 pub struct RunArguments {
     /// The test, such as 2a::initial_election.
-    pub id: String,
+    pub(crate) id: String,
     /// The seed. Default: the seed of the test's last failing run.
-    pub seed: Option<u64>,
+    pub(crate) seed: Option<u64>,
     /// The numbers of the faults or model steps to keep.
-    pub keep: Option<Vec<usize>>,
+    pub(crate) keep: Option<Vec<usize>>,
 }
 
 /// A run that is either loaded from a trace file or reproduced.
@@ -89,13 +89,13 @@ run_args!(RecordedRun, run, "ID or FILE", "A test, such as 2a::initial_election,
 
 /// A time range within a run.
 #[derive(Args, Debug)]
-pub struct Part {
+pub(crate) struct Part {
     /// Start at this virtual time, such as 380ms or 0.38.
     #[arg(long, value_name = "T", value_parser = parse_time)]
-    pub from: Option<Duration>,
+    pub(crate) from: Option<Duration>,
     /// End at this virtual time.
     #[arg(long, value_name = "T", value_parser = parse_time)]
-    pub to: Option<Duration>,
+    pub(crate) to: Option<Duration>,
 }
 
 /// Returns the trace of a run, both compressed and parsed. It comes from a file, from the saved failing runs, or from
@@ -136,11 +136,9 @@ pub(super) fn recorded(
 pub(super) fn or_students(kit: &Kit, runner: Option<Runner>, subject: Subject) -> Result<Runner, Error> {
     match runner {
         Some(runner) => Ok(runner),
-        None => Runner::install(
-            kit,
-            &scenario::build_for(kit, Code::STUDENT, subject, None)?,
-            Code::STUDENT.suffix,
-        ),
+        None => {
+            Runner::install(kit, &scenario::build(kit, Code::STUDENT, subject, None)?, Code::STUDENT.suffix)
+        }
     }
 }
 

@@ -35,16 +35,16 @@ pub struct TestArguments {
     pub names: Vec<String>,
     /// Run seeds 1 to N of each test.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = parse_count)]
-    pub seeds: Option<u64>,
+    pub(crate) seeds: Option<u64>,
     /// Run only this seed.
     #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed, conflicts_with = "seeds")]
-    pub seed: Option<u64>,
+    pub(crate) seed: Option<u64>,
     /// Print a report for each cause of failure. By default, a terminal gets only the one to read first.
     #[arg(long, conflicts_with = "json", display_order = JSON_ORDER - 1)]
     all_reports: bool,
     /// Print one JSON object instead of text.
     #[arg(long, display_order = JSON_ORDER)]
-    pub json: bool,
+    pub(crate) json: bool,
 }
 
 /// Grades `code` with `tests`, prints the grades, and saves them if the code is the student's.

@@ -26,16 +26,16 @@ pub struct TraceArguments {
     pub run: RecordedRun,
     /// The time range.
     #[command(flatten)]
-    pub part: Part,
+    pub(crate) part: Part,
     /// Show only these servers or groups: S0,S2 or Y. Use `clients` for all clients.
     #[arg(long, value_name = "S,...", value_delimiter = ',', num_args = 1)]
-    pub only: Vec<String>,
+    pub(crate) only: Vec<String>,
     /// Show only events whose name contains one of these words: vote, append, snapshot, save, crash, note.
     #[arg(long, value_name = "WORD,...", value_delimiter = ',', num_args = 1)]
-    pub kind: Vec<String>,
+    pub(crate) kind: Vec<String>,
     /// Show only events that involve the log entry at this index.
     #[arg(long, value_name = "N")]
-    pub index: Option<usize>,
+    pub(crate) index: Option<usize>,
     /// Show the changes to these watched variables instead, with their source lines: commit_index,log. Use `all` for all.
     #[arg(long, value_name = "NAME,...", value_delimiter = ',', num_args = 1)]
     #[arg(conflicts_with_all = ["kind", "index", "save", "shiviz"])]
@@ -45,10 +45,10 @@ pub struct TraceArguments {
     path: bool,
     /// Write the whole run to a trace file instead, for `cargo lab play` on any machine.
     #[arg(long, value_name = "FILE", conflicts_with = "shiviz")]
-    pub save: Option<PathBuf>,
+    pub(crate) save: Option<PathBuf>,
     /// Write a ShiViz log instead. Its first line is the regular expression that parses the log.
     #[arg(long, value_name = "FILE")]
-    pub shiviz: Option<PathBuf>,
+    pub(crate) shiviz: Option<PathBuf>,
 }
 
 impl TraceArguments {

@@ -22,10 +22,10 @@ pub struct ViewArguments {
     pub run: RecordedRun,
     /// Write the page and print its path without opening it.
     #[arg(long)]
-    pub no_open: bool,
+    pub(crate) no_open: bool,
     /// Write the page to this file.
     #[arg(long, value_name = "FILE")]
-    pub out: Option<PathBuf>,
+    pub(crate) out: Option<PathBuf>,
 }
 
 /// Writes the HTML page for a run and opens it. A scenario runs on `runner`, if given, instead of the student's code.

@@ -6,13 +6,11 @@ pub(crate) mod backups;
 pub(crate) mod chapters;
 pub(crate) mod checksums;
 pub(crate) mod choice;
-#[doc(hidden)]
 pub mod executables;
 pub mod identity;
 mod plan;
 pub mod prerequisites;
 pub mod pristine;
-#[doc(hidden)]
 pub mod sources;
 mod succession;
 pub mod todos;

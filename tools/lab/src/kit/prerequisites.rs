@@ -10,7 +10,7 @@ pub fn is_standard(stage: &str) -> bool {
 }
 
 /// True if `stage` builds on `earlier`, directly or not, according to the kit's catalogue.
-pub fn builds_on(stage: &str, earlier: &str) -> bool {
+pub(crate) fn builds_on(stage: &str, earlier: &str) -> bool {
     students::valid().builds_on(stage, earlier)
 }
 

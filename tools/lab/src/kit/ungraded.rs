@@ -17,7 +17,6 @@ const NAMED_MAX: usize = 3;
 
 /// A file that differs from the grader's.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Change {
     /// Its path in the kit.
     pub file: String,
@@ -69,7 +68,7 @@ fn is_built(file: &str) -> bool {
 }
 
 /// A one-line warning about the changes, if there are any.
-pub fn warning(kit: &Kit) -> Option<String> {
+pub(crate) fn warning(kit: &Kit) -> Option<String> {
     let changes = match changes(kit) {
         Ok(changes) if changes.is_empty() => return None,
         Ok(changes) => changes,

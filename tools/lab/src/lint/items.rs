@@ -12,7 +12,6 @@ const KEYWORDS: [&str; 10] =
 
 /// An item of a source file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Item {
     /// The `impl` block that contains it, from its attributes to its opening brace. Empty outside of one.
     pub(crate) block: String,

@@ -24,14 +24,12 @@ mod tokens;
 use std::fmt::{self, Display, Write as _};
 
 pub(crate) use self::file_names::{MisnamedFiles, misnamed_files};
-pub(crate) use self::items::function_at;
-#[doc(hidden)]
-pub use self::items::{Item, items};
+pub use self::items::items;
+pub(crate) use self::items::{Item, function_at};
 pub(crate) use self::layout::{CodeLine, adopt_names, code_lines};
 use self::names::Names;
 pub(crate) use self::references::references;
 use self::rules::{FILE_NAME, HASH_ORDER, OnFinding, RULES, Reason, Verdict, verdict_on};
-#[doc(hidden)]
 pub use self::tokens::normalized;
 use self::tokens::tokens_of;
 use crate::students::SourceFile;

@@ -39,13 +39,11 @@ pub fn tar(files: &Files) -> Vec<u8> {
 }
 
 /// The mode of a file in an archive.
-#[doc(hidden)]
 pub fn mode(is_executable: bool) -> u32 {
     if is_executable { 0o755 } else { 0o644 }
 }
 
 /// Like [`tar()`], but some files are executable.
-#[doc(hidden)]
 pub fn tar_with_modes(files: &Files, is_executable: impl Fn(&str) -> bool) -> Vec<u8> {
     let mut archive = tar::Builder::new(Vec::new());
     for (path, content) in files {
@@ -109,7 +107,7 @@ pub fn read_within(source: impl Read, limit: u64) -> io::Result<Vec<u8>> {
 /// # Errors
 ///
 /// See [`read_within`].
-pub fn read_file(file: &Path, limit: u64) -> io::Result<Vec<u8>> {
+pub(crate) fn read_file(file: &Path, limit: u64) -> io::Result<Vec<u8>> {
     read_within(File::open(file)?, limit)
 }
 
@@ -118,7 +116,7 @@ pub fn read_file(file: &Path, limit: u64) -> io::Result<Vec<u8>> {
 /// # Errors
 ///
 /// See [`read_within`].
-pub fn gunzip(packed: &[u8], limit: u64) -> io::Result<Vec<u8>> {
+pub(crate) fn gunzip(packed: &[u8], limit: u64) -> io::Result<Vec<u8>> {
     read_within(GzDecoder::new(packed), limit)
 }
 

@@ -21,7 +21,6 @@ const HEAD: u64 = 1024;
 
 /// What a command writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Output {
     /// A run in a format that cannot have a signature, such as a ShiViz log.
     Recording,

@@ -20,11 +20,10 @@ use crate::os::{browser, disk};
 use crate::run::traces::{PackedTrace, file_name};
 use crate::terminal::put;
 
-#[doc(hidden)]
 pub use self::drawing::draw;
 pub use self::page::{embedded, page, served_page};
 pub(crate) use self::shiviz::shiviz;
-pub use self::theme::{Colour, Theme};
+pub use self::theme::Theme;
 
 /// Writes the page for a run: see [`write_page`].
 ///

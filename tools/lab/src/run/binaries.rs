@@ -62,7 +62,6 @@ impl Binaries {
     /// # Errors
     ///
     /// If a binary cannot be copied.
-    #[doc(hidden)]
     pub fn copied_to(mut self, folder: &Path) -> Result<Binaries, Error> {
         for (stage, program) in &mut self.programs {
             let copy = folder.join(stage).with_extension(EXE_EXTENSION);
@@ -76,7 +75,6 @@ impl Binaries {
     }
 
     /// Returns the binaries, configured not to shrink a failure or write its full report.
-    #[doc(hidden)]
     pub fn verdicts_only(&self) -> Binaries {
         self.with_variable("LAB_VERDICT_ONLY", "1")
     }

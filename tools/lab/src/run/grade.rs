@@ -32,7 +32,6 @@ impl Grade {
     }
 
     /// The failure's report, as data.
-    #[doc(hidden)]
     pub fn report(&self) -> Option<Report> {
         self.run.report()
     }
@@ -102,7 +101,6 @@ impl Grade {
     }
 
     /// The resources that the test's process used, if [`Usage::VARIABLE`] was set.
-    #[doc(hidden)]
     pub fn usage(&self) -> Option<Usage> {
         self.run.usage
     }
@@ -189,7 +187,7 @@ impl Grades {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotJudged {
     /// The number of tests.
-    pub tests: usize,
+    pub(crate) tests: usize,
     /// Their points, which count towards neither the score nor the maximum.
     pub points: u32,
 }

@@ -53,7 +53,6 @@ impl PackedTrace {
     /// # Errors
     ///
     /// The reason, if it is corrupt, too large or not a trace file.
-    #[doc(hidden)]
     pub fn open(&self) -> Result<TraceFile, String> {
         let trace = match gunzip(&self.0, SIZE_MAX) {
             Ok(bytes) => TraceFile::read(&String::from_utf8_lossy(&bytes)),

@@ -23,7 +23,7 @@ const REPORTS_SHOWN: usize = 2;
 const FEW_FAILURES: usize = 5;
 
 /// Formats the result line for one test.
-pub fn grade_line(grade: &Grade) -> String {
+pub(crate) fn grade_line(grade: &Grade) -> String {
     let (word, detail) = match grade.failure() {
         None => {
             let seeds: Vec<String> = grade.seeds.iter().map(SeedRange::to_string).collect();

@@ -21,10 +21,11 @@ pub mod xml;
 mod tests;
 
 pub(crate) use self::fields::fields;
+pub(crate) use self::grades::grade_line;
+pub use self::grades::telling;
 pub(crate) use self::grades::{
     Reports, Verdicts, changes, early_failure, reported, results, results_after_verdicts,
 };
-pub use self::grades::{grade_line, telling};
 pub use self::json::tests_json;
 pub(crate) use self::json::whole as json;
 pub(crate) use self::paths::paths;

@@ -10,11 +10,9 @@ use std::{env, io, thread};
 use crate::error::Error;
 
 /// Set for a command that another has started, and that must end when its standard input closes.
-#[doc(hidden)]
 pub const UNTIL_INPUT_CLOSES: &str = "LAB_UNTIL_INPUT_CLOSES";
 
 /// True if this command belongs to `watch`, which has the keyboard.
-#[doc(hidden)]
 pub fn is_background_job() -> bool {
     env::var_os(UNTIL_INPUT_CLOSES).is_some()
 }

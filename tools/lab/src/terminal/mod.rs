@@ -59,7 +59,6 @@ fn end_unless_printed(printed: std::io::Result<()>) {
 }
 
 /// Prints a line to standard error.
-#[doc(hidden)]
 pub fn say(text: impl Display) {
     if !full_screen::divert(&text.to_string()) {
         // If standard error is closed, the message can be dropped.
@@ -68,7 +67,6 @@ pub fn say(text: impl Display) {
 }
 
 /// Reads a line from standard input. Returns `None` at its end, and after Ctrl-C.
-#[doc(hidden)]
 pub fn read_line() -> Option<String> {
     const POLL_INTERVAL: Duration = Duration::from_millis(100);
     // A blocking read would not notice Ctrl-C.
@@ -127,7 +125,6 @@ pub(crate) fn size() -> Option<Size> {
 }
 
 /// The width of standard output, in characters. For a file or a pipe, it is unlimited unless `COLUMNS` is set.
-#[doc(hidden)]
 pub fn width() -> usize {
     let asked = || std::env::var("COLUMNS").ok()?.parse().ok();
     size().map(|size| size.columns).or_else(asked).unwrap_or(usize::MAX)
@@ -139,13 +136,11 @@ fn reported_size() -> Option<Size> {
 }
 
 /// True if the current line on standard error can be overwritten.
-#[doc(hidden)]
-pub fn can_rewrite() -> bool {
+pub(crate) fn can_rewrite() -> bool {
     std::io::stderr().is_terminal() && std::env::var_os("TERM").is_none_or(|kind| kind != "dumb")
 }
 
 /// Lays a report out for the [`width`] of standard output.
-#[doc(hidden)]
 pub fn rendered(report: &Report, width: usize) -> String {
     report.render(if width == usize::MAX { Layout::File } else { Layout::Terminal(width) })
 }

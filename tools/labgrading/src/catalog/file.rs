@@ -16,11 +16,11 @@ use super::{Catalog, Lab, Policy, Requirement, Scope, Stage, Test, lab_of, relea
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CatalogError {
     /// The 1-based line number.
-    pub line: usize,
+    pub(crate) line: usize,
     /// The text of the line, which usually defines one test.
-    pub text: String,
+    pub(crate) text: String,
     /// The error message.
-    pub message: String,
+    pub(crate) message: String,
 }
 
 impl CatalogError {

@@ -25,11 +25,11 @@ pub struct Stage {
     /// not count.
     pub is_optional: bool,
     /// The IDs of all stages that it builds on, directly or not.
-    pub prerequisites: BTreeSet<String>,
+    pub(crate) prerequisites: BTreeSet<String>,
     /// How much of Raft its tests may check.
     pub scope: Scope,
     /// Code that must exist; otherwise the stage is reported as not started.
-    pub requires: Vec<Requirement>,
+    pub(crate) requires: Vec<Requirement>,
 }
 
 impl Stage {
@@ -59,11 +59,11 @@ pub enum Scope {
 /// Code that a stage requires but that has no `todo!` placeholder, such as a method with a default body.
 #[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
-pub struct Requirement {
+pub(crate) struct Requirement {
     /// The path of a constant that is true once the code is written, such as `labraft::HAS_READ_INDEX`.
-    pub flag: String,
+    pub(crate) flag: String,
     /// The student's file in which the code belongs.
-    pub file: String,
+    pub(crate) file: String,
     /// A description of the missing code, worded like a `todo!` message.
-    pub todo: String,
+    pub(crate) todo: String,
 }

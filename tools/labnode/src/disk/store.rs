@@ -148,7 +148,6 @@ impl<B: StorageBackend> Store<B> {
     }
 
     /// Makes writes return before they are durable. A test uses this to show that the durability tests can fail.
-    #[doc(hidden)]
     pub fn without_syncing(self) -> Store<B> {
         Store { durability: Durability::None, ..self }
     }
@@ -193,7 +192,7 @@ impl<B: StorageBackend> Store<B> {
     /// # Errors
     ///
     /// Same as [`Store::write`].
-    pub fn prepare(&self, blob: &Bytes) -> Result<bool, StoreError> {
+    pub(crate) fn prepare(&self, blob: &Bytes) -> Result<bool, StoreError> {
         let mut place = self.place.lock();
         let (mut next, written) = (place.clone(), place.written_of(blob));
         let mut transaction = self.database.begin_write().map_err(damaged)?;
@@ -211,7 +210,7 @@ impl<B: StorageBackend> Store<B> {
     /// # Errors
     ///
     /// Same as [`Store::write`].
-    pub fn clean_up(&self) -> Result<bool, StoreError> {
+    pub(crate) fn clean_up(&self) -> Result<bool, StoreError> {
         let mut place = self.place.lock();
         if place.unused.is_empty() {
             return Ok(false);
@@ -230,7 +229,7 @@ impl<B: StorageBackend> Store<B> {
     /// # Errors
     ///
     /// If the disk fails.
-    pub fn record(&self, position: usize) -> Result<Option<Vec<u8>>, StoreError> {
+    pub(crate) fn record(&self, position: usize) -> Result<Option<Vec<u8>>, StoreError> {
         let number = self.place.lock().records.start + position as u64;
         let transaction = self.database.begin_read().map_err(damaged)?;
         let table = transaction.open_table(RECORDS).map_err(damaged)?;

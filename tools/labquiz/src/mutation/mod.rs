@@ -13,5 +13,6 @@ mod parse;
 mod syntax;
 
 pub use self::find::{Guard, Operators};
-pub use self::mutant::{Change, Kind, Mutant};
+pub(crate) use self::mutant::Change;
+pub use self::mutant::{Kind, Mutant};
 pub use self::mutated::{Mutated, Source, VARIABLE};

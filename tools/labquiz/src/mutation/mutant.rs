@@ -18,20 +18,20 @@ pub struct Mutant {
     /// The line on which the change starts.
     pub line: usize,
     /// The name of the function or struct that it changes.
-    pub function: String,
+    pub(crate) function: String,
     /// The bytes of that item, from its signature or its `derive` to its closing brace.
-    pub extent: Range<usize>,
+    pub(crate) extent: Range<usize>,
     /// The edit that has the same effect without a switch; `None` if it takes more than one replacement.
-    pub change: Option<Change>,
+    pub(crate) change: Option<Change>,
 }
 
 /// A replacement in a source file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Change {
+pub(crate) struct Change {
     /// The bytes to replace.
-    pub range: Range<usize>,
+    pub(crate) range: Range<usize>,
     /// The new text.
-    pub replacement: String,
+    pub(crate) replacement: String,
 }
 
 /// The kinds of change.

@@ -60,7 +60,7 @@ impl Mutated {
     }
 
     /// The original text of a mutant's file.
-    pub fn text_of(&self, mutant: &Mutant) -> &str {
+    pub(crate) fn text_of(&self, mutant: &Mutant) -> &str {
         let file = self.files.iter().find(|(source, _)| source.path == mutant.file);
         &file.expect("each mutant belongs to a file").0.text
     }

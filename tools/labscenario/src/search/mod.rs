@@ -51,7 +51,6 @@ pub struct Search {
 
 /// The result of a search.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Conclusion {
     /// What was run and found, for the student.
     pub report: String,
@@ -61,7 +60,6 @@ pub struct Conclusion {
 
 /// Why a search ended.
 #[derive(Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Ending {
     /// Every run within the bounds passed.
     Exhausted,

@@ -10,9 +10,9 @@ use crate::variables::Update;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
     /// The activation's ID.
-    pub activation: usize,
+    pub(crate) activation: usize,
     /// The index among its steps.
-    pub step: usize,
+    pub(crate) step: usize,
 }
 
 pub(super) fn steps_of(trace: &Trace, activation: usize) -> &[Step] {

@@ -66,7 +66,6 @@ pub struct Question<'a> {
 
 /// Something that a server receives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Input {
     /// A message with a higher term than the server had shown.
     HigherTerm,
@@ -98,7 +97,7 @@ pub struct Timeline<'a> {
 
 impl Question<'_> {
     /// True if the rule is about a service or its clients, so that Raft would only distract.
-    pub fn is_above_raft(&self) -> bool {
+    pub(crate) fn is_above_raft(&self) -> bool {
         self.subjects.first().is_some_and(|subject| !subject.is_rafts())
     }
 }

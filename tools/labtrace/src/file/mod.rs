@@ -55,7 +55,7 @@ mod interner;
 mod legacy;
 mod operations;
 mod shard_timeline;
-#[doc(hidden)]
+#[allow(missing_docs)]
 pub mod steps;
 mod string_table;
 mod variables;
@@ -105,7 +105,7 @@ pub struct TraceFile {
     /// The clients' operations, in invocation order.
     pub operations: Vec<Operation>,
     /// Linearizations that explain some of the operations.
-    pub orders: Vec<Linearization>,
+    pub(crate) orders: Vec<Linearization>,
     /// The server groups; empty for a single cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<Group>,
@@ -127,14 +127,13 @@ pub struct TraceFile {
     variables: Option<Variables>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     execution: Option<Execution>,
-    #[doc(hidden)]
+    /// The values of the statements that ran, and their call stacks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub steps: Option<steps::Steps>,
-    #[doc(hidden)]
+    /// The servers involved in the failure, and its usual causes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Diagnosis>,
     /// The verdict's report as data. Older traces have only its text.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub report: Option<Report>,
 }
@@ -239,7 +238,6 @@ impl TraceFile {
     }
 
     /// Like [`TraceFile::new`], with the step at which the debugger opens.
-    #[doc(hidden)]
     pub fn with_focus(
         run: Run,
         trace: &Trace,
@@ -321,13 +319,9 @@ impl TraceFile {
     }
 
     /// The number of events.
+    #[allow(clippy::len_without_is_empty)]
     pub fn len(&self) -> usize {
         self.events.len()
-    }
-
-    /// True if there are no events.
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
     }
 
     /// All events in order.
@@ -341,39 +335,33 @@ impl TraceFile {
     }
 
     /// The changes to watched variables, in order.
-    #[doc(hidden)]
     pub fn updates(&self) -> Vec<Update> {
         let both = self.variables.as_ref().zip(self.sources.as_ref());
         both.map(|(variables, sources)| variables.updates(sources)).unwrap_or_default()
     }
 
     /// The statements that produced or handled each event, in the order of the events.
-    #[doc(hidden)]
     pub fn paths(&self) -> impl Iterator<Item = Path<'_>> {
         self.execution.iter().flat_map(Execution::paths)
     }
 
     /// The name of the function that contains `path:line`.
-    #[doc(hidden)]
     pub fn function_at(&self, location: &str) -> Option<&str> {
         Some(&function_at(&self.execution.as_ref()?.functions, location)?.name)
     }
 
     /// The function and the statement with these indices, which must come from [`TraceFile::steps`].
-    #[doc(hidden)]
     pub fn statement(&self, function: usize, statement: usize) -> Option<(&Function, &str)> {
         let execution = self.execution.as_ref()?;
         Some((execution.functions.get(function)?, execution.lines.get(statement)?))
     }
 
     /// The hash that a source file had in this run.
-    #[doc(hidden)]
     pub fn hash_of(&self, path: &str) -> Option<u32> {
         self.execution.as_ref()?.files.iter().find(|file| file.path == path)?.hash
     }
 
     /// How much of the servers' variables was recorded.
-    #[doc(hidden)]
     pub fn watching(&self) -> Watching {
         self.variables.as_ref().map_or(Watching::Off, |variables| variables.watching)
     }

@@ -27,7 +27,7 @@ pub struct Steps {
     pub sites: Vec<Site>,
     pub texts: Vec<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub last_lines: Vec<usize>,
+    pub(crate) last_lines: Vec<usize>,
     pub frames: Vec<Frame>,
     pub activations: Vec<Activation>,
     pub is_partial: bool,
@@ -39,9 +39,9 @@ pub struct Frame(pub usize, pub bool, pub Option<(usize, usize)>, pub Vec<usize>
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Activation {
-    pub node: usize,
+    pub(crate) node: usize,
     pub thread: String,
-    pub at_us: u64,
+    pub(crate) at_us: u64,
     /// The event that it handles.
     pub cause: Option<usize>,
     /// The index of the activation that spawned or woke its thread.
@@ -50,13 +50,13 @@ pub struct Activation {
     pub steps: Vec<Vec<usize>>,
     /// The indices of the steps that only add values to a statement that began earlier. Older files lack them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub resumed: Option<Vec<usize>>,
+    pub(crate) resumed: Option<Vec<usize>>,
     /// The number of steps that are missing after the first 1,000.
     pub omitted: usize,
     /// Each event that it produced, after the index of the step that did.
     pub events: Vec<(usize, usize)>,
     /// The same for its writes, by their index in `variables.writes`.
-    pub writes: Vec<(usize, usize)>,
+    pub(crate) writes: Vec<(usize, usize)>,
 }
 
 /// Numbers texts and frames in the order of their first use.

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::excerpt::{CallOutline, Excerpt, OutlineFile, OutlineRow};
+pub(crate) use self::excerpt::{CallOutline, Excerpt, OutlineFile, OutlineRow};
 pub(crate) use self::layout::lines_of;
 pub use self::layout::{Layout, fit_text, in_columns};
 pub use self::listing::{Annotation, Listing, indentation, source_lines};
@@ -157,19 +157,19 @@ pub enum Row {
 /// A fact about a thread or an event.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Detail {
-    pub level: Level,
+    pub(crate) level: Level,
     /// The node that it is about, if it is about one.
     pub node: Option<usize>,
     /// Short cells before the text, such as a time.
-    pub columns: Vec<String>,
+    pub(crate) columns: Vec<String>,
     pub text: String,
-    pub source: Option<Source>,
+    pub(crate) source: Option<Source>,
 }
 
 /// How a [`Detail`] relates to the row above it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Level {
+pub(crate) enum Level {
     #[default]
     Top,
     /// It continues another detail.
@@ -182,37 +182,37 @@ pub enum Level {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Source {
     /// `path:line`.
-    pub location: String,
-    pub function: Option<String>,
+    pub(crate) location: String,
+    pub(crate) function: Option<String>,
     /// The locations of other statements that may have made the same change.
-    pub alternatives: Vec<String>,
+    pub(crate) alternatives: Vec<String>,
     /// True if the line only borrowed the state, and the statement that changed it is unknown.
-    pub is_borrow: bool,
+    pub(crate) is_borrow: bool,
 }
 
 /// The state of the servers. A cell is `?` if the run has not revealed its value.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ServerTable {
     /// The heading of the logs. Without it, the table has only the columns that elections need.
-    pub log_title: Option<String>,
+    pub(crate) log_title: Option<String>,
     /// The highest term in any log.
-    pub highest_term: u64,
-    pub rows: Vec<ServerRow>,
+    pub(crate) highest_term: u64,
+    pub(crate) rows: Vec<ServerRow>,
 }
 
 /// A server, or the disk of the server above.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct ServerRow {
+pub(crate) struct ServerRow {
     /// Empty for a disk.
-    pub name: String,
-    pub term: String,
-    pub role: String,
-    pub vote: String,
-    pub commit: String,
-    pub applied: String,
-    pub last_index: Index,
+    pub(crate) name: String,
+    pub(crate) term: String,
+    pub(crate) role: String,
+    pub(crate) vote: String,
+    pub(crate) commit: String,
+    pub(crate) applied: String,
+    pub(crate) last_index: Index,
     /// The cells of the log, by index, as far as the widest layout shows them.
-    pub log: BTreeMap<Index, String>,
+    pub(crate) log: BTreeMap<Index, String>,
 }
 
 impl Report {
@@ -266,7 +266,7 @@ impl SectionKind {
 
 impl Row {
     /// The line of the student's code that the row names.
-    pub fn source(&self) -> Option<&Source> {
+    pub(crate) fn source(&self) -> Option<&Source> {
         match self {
             Row::Change { source, .. } | Row::Detail(Detail { source, .. }) => source.as_ref(),
             _ => None,
@@ -275,7 +275,7 @@ impl Row {
 }
 
 impl Detail {
-    pub fn new(level: Level, text: impl Into<String>) -> Detail {
+    pub(crate) fn new(level: Level, text: impl Into<String>) -> Detail {
         Detail { level, text: text.into(), ..Detail::default() }
     }
 
@@ -283,7 +283,7 @@ impl Detail {
         Detail { node: Some(node), ..self }
     }
 
-    pub fn after<const N: usize>(self, columns: [&str; N]) -> Detail {
+    pub(crate) fn after<const N: usize>(self, columns: [&str; N]) -> Detail {
         Detail { columns: columns.map(String::from).into(), ..self }
     }
 

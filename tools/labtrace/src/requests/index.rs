@@ -9,7 +9,6 @@ use crate::trace::{Trace, Writer};
 /// A client that has retried a request for this long is stuck.
 const STUCK_AFTER: Duration = Duration::from_secs(20);
 
-#[doc(hidden)]
 impl Writer {
     /// Records the meaning of the message that the last event has sent.
     pub fn decoded(&mut self, decoded: ServiceMessage) {
@@ -87,7 +86,6 @@ impl Trace {
 
     /// Describes the oldest request that a client is still retrying in vain at time `at`, and makes that client the
     /// subject of the report.
-    #[doc(hidden)]
     pub fn involve_stuck_client(&mut self, at: Duration) -> Option<String> {
         let SentRequest { text, client, first_sent, sends, .. } = self.requests.list.iter().find(|sent| {
             // A test may be dropping the other requests on purpose.

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use super::{NO_ENTRY, Script};
-use crate::{Entries, EventKind, Outline, Saved, Term};
+use crate::event::Term;
+use crate::{Entries, EventKind, Outline, Saved};
 
 impl Script {
     fn add(&mut self, ms: u64, server: usize, kind: EventKind) {

@@ -100,7 +100,7 @@ impl<'a> Student<'a> {
     pub(super) fn runner(&mut self, work: &str, subject: Subject) -> Result<Runner, Error> {
         self.get_to(work)?;
         Ok(Runner::new(
-            scenario::build_for(self.tree()?.kit(), Code::STUDENT, subject, None)?,
+            scenario::build(self.tree()?.kit(), Code::STUDENT, subject, None)?,
             Code::STUDENT.suffix,
         ))
     }

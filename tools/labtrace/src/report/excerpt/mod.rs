@@ -20,7 +20,7 @@ use crate::syntax::{Span, StatementKind, Syntax};
 pub struct Excerpt {
     pub file: String,
     /// The lines that the called function had reached.
-    pub statement: RangeInclusive<usize>,
+    pub(crate) statement: RangeInclusive<usize>,
     /// That function and its arguments, if the code is traced.
     pub call: Option<String>,
     /// Empty in the trace of an earlier release.
@@ -30,20 +30,20 @@ pub struct Excerpt {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct CallOutline {
-    pub files: Vec<OutlineFile>,
+    pub(crate) files: Vec<OutlineFile>,
     /// In the order in which they began.
     pub rows: Vec<OutlineRow>,
     /// The row that the report is about, such as a write or a panic.
-    pub key: Option<usize>,
+    pub(crate) key: Option<usize>,
     /// The row that returned or sent the value that the check has rejected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reply: Option<usize>,
+    pub(crate) reply: Option<usize>,
     /// The row at which the outline ends. Only those of its helpers follow.
-    pub end: usize,
+    pub(crate) end: usize,
     /// The last condition on the way to the key, or else to the end.
-    pub decision: Option<usize>,
+    pub(crate) decision: Option<usize>,
     /// True if some of the call's steps were not recorded.
-    pub is_partial: bool,
+    pub(crate) is_partial: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -61,23 +61,23 @@ pub struct OutlineFile {
 #[serde(default)]
 pub struct OutlineRow {
     /// The row that called its function.
-    pub caller: Option<usize>,
+    pub(crate) caller: Option<usize>,
     /// An index into [`CallOutline::files`].
-    pub file: usize,
+    pub(crate) file: usize,
     /// Identifies its function or closure.
-    pub function: usize,
+    pub(crate) function: usize,
     pub line: usize,
     /// Its last line before any statement that it contains.
-    pub end_line: usize,
+    pub(crate) end_line: usize,
     /// `None` in code that is not traced, and in the trace of an earlier release.
-    pub syntax: Option<Syntax>,
+    pub(crate) syntax: Option<Syntax>,
     /// The number of earlier executions that took the same path, and are left out.
-    pub repeats: usize,
+    pub(crate) repeats: usize,
     pub values: Vec<Annotation>,
     /// True if it writes a field, even one that is not watched or that keeps its value.
-    pub is_write: bool,
+    pub(crate) is_write: bool,
     /// True if its function returns a value.
-    pub returns_value: bool,
+    pub(crate) returns_value: bool,
     /// Its changes to watched variables.
     pub changes: Vec<String>,
     /// Its requests, saves and timeouts.
