@@ -10,8 +10,8 @@ target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
 tools=${XDG_CACHE_HOME:-$HOME/.cache}/raftlab/ci-tools
 work=$(mktemp -d)
 lab=
-# The last release, which this checkout must stay compatible with.
-release=4b846a7a
+# The last release. What its users could have written from its manual must still work.
+release=4a79b50d
 
 clean_up() {
     # shellcheck disable=SC2046
