@@ -6,7 +6,7 @@ use std::path::{MAIN_SEPARATOR, Path};
 
 use insta::assert_snapshot;
 use lab::run::traces::PackedTrace;
-use labgrading::Catalog;
+use labgrading::{Catalog, Faults, Precautions};
 use laboutput::{Folder, Kind};
 use labtrace::report::{Row, SectionKind};
 use serde_json::Value;
@@ -114,6 +114,16 @@ fn a_trace_file_keeps_its_selects_and_its_scripted_servers() {
     let waits = stored["execution"]["waits"]["sites"].as_array().expect("it has waits");
     assert!(waits.iter().any(|wait| wait["kind"] == "select"));
     assert!(file.report.is_some() && file.steps.is_some());
+}
+
+/// The file is from commit 4a79b50d.
+#[test]
+fn a_trace_file_keeps_the_last_lines_of_its_statements() {
+    let (_, file) = PackedTrace::read(&workspace().join("staff/released/hits.trace")).expect("it is read");
+    let stored: Value = serde_json::from_str(&file.write()).expect("it is JSON");
+    assert_eq!(stored["steps"]["last_lines"][0], 135);
+    assert!(stored["steps"].to_string().contains(r#""resumed":["#));
+    assert!(file.report.is_some());
 }
 
 /// The files are from commit 97f93202.
@@ -225,6 +235,21 @@ fn recorded_decisions_are_kept_until_they_are_undone() {
     assert!(!listing(folder.path()).iter().any(|name| name.ends_with(".bak")));
     said(&["collect", out, "--weight", "2a::re_election=default"]);
     assert!(said(&["export", "csv", out]).contains("bob,graded,5,5,4,1 safety; 20 % off"));
+}
+
+/// The folder is from commit 4a79b50d.
+#[test]
+fn decisions_with_their_versions_are_kept() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    copy_folder(&workspace().join("staff/released/grades-copies"), folder.path());
+    let out = path(folder.path());
+    let grades = "name,status,points,max_points,2a,note\n\
+                  ann,graded,4,4,4,10 % off (days late: 1)\n\
+                  bob,graded,1,4,0,2 not started; adjusted by +1 (Appeal)\n";
+    assert_eq!(said(&["export", "csv", out]), grades);
+    said(&["collect", out]);
+    assert_eq!(said(&["export", "csv", out]), grades);
+    assert!(!listing(folder.path()).iter().any(|name| name.ends_with(".bak")));
 }
 
 /// A copy of the released results.
@@ -386,6 +411,21 @@ fn a_submission_is_read_from_its_archive() {
 
 /// The total line count of the three files in the archive.
 const LINES: usize = 637;
+
+#[test]
+fn a_catalogue_keeps_the_settings_of_its_tests() {
+    let text = read(&workspace().join("staff/released/catalog-4a79b50d.toml"));
+    let catalogue = Catalog::read(&text).expect("it is read");
+    let tests = catalogue.select(&[]).expect("no name is wrong");
+    assert_eq!(tests.iter().map(|test| test.points).sum::<u32>(), 340);
+    let test = |id| catalogue.test(id).expect("it is listed");
+    assert_eq!(test("2a::vote_table").faults, Faults::Scripted);
+    assert_eq!(test("3a::basic").faults, Faults::None);
+    assert_eq!(test("3a::basic").precautions, Precautions::Warn);
+    assert!(catalogue.tests.iter().any(|test| test.can_pass_early()));
+    assert!(catalogue.builds_on("3c", "2e") && !catalogue.builds_on("4a", "2f"));
+    assert_eq!(catalogue.lab("4").expect("it is listed").extensions, ["4d", "4e", "4f"]);
+}
 
 #[test]
 fn a_catalogue_gives_the_same_points() {

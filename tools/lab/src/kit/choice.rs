@@ -42,3 +42,18 @@ impl Choice {
         disk::write(&kit.root().join(FILE), serde_json::to_vec(self).expect("it consists of strings"))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The file is from commit 4a79b50d.
+    #[test]
+    fn a_released_choice_is_read() {
+        let folder = tempfile::tempdir().unwrap();
+        disk::write(&folder.path().join(FILE), include_bytes!("../../../../staff/released/choice.json"))
+            .unwrap();
+        let kit = Kit::at(folder.path().into(), folder.path().join("target"));
+        assert_eq!(Choice::read(&kit).unwrap(), Choice::of_stage("2b"));
+    }
+}
