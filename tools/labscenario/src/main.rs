@@ -21,6 +21,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 // Without this, cargo would warn that the dependency is unused. The manifest explains it.
+#[cfg(unix)]
+use rustix as _;
 #[cfg(windows)]
 use windows_sys as _;
 
