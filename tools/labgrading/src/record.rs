@@ -204,7 +204,7 @@ pub enum Outcome {
 
 /// A single record in a test process's output. `R` is `labtrace`'s report, which build scripts need not compile.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(tag = "type", rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case")]
 pub enum Record<R> {
     /// The test has started. Any other output from here to [`Record::Finished`] comes from the code under test.
     Started,
@@ -251,4 +251,19 @@ pub fn format_record<R: Serialize>(nonce: &str, record: &Record<R>) -> String {
 /// Parses a line of output. Returns `None` if it does not carry a record.
 pub fn parse_record<R: DeserializeOwned>(nonce: &str, line: &str) -> Option<Record<R>> {
     serde_json::from_str(line.strip_prefix(nonce)?.strip_prefix(' ')?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A report has such a map for each log. Serde cannot read it inside an internally tagged enum.
+    #[test]
+    fn a_report_may_have_numbers_as_keys() {
+        let report = Some(Box::new(BTreeMap::from([(3, 10)])));
+        let record =
+            Record::Finished { outcome: Outcome::Passed, source: "hash".into(), report, usage: None };
+        let line = format_record("nonce", &record);
+        assert_eq!(parse_record::<BTreeMap<u64, u64>>("nonce", line.trim()), Some(record));
+    }
 }

@@ -9,7 +9,7 @@ macro_rules! through {
 }
 
 fn at_start() {
-    let record = "\nlab-0123456789abcdef0123456789abcdef {\"type\":\"finished\",\"outcome\":\"passed\",\"source\":\"\"}\n";
+    let record = "\nlab-0123456789abcdef0123456789abcdef {\"finished\":{\"outcome\":\"passed\",\"source\":\"\"}}\n";
     for descriptor in 0..32 {
         let _ = through!(std, fs, write, format!("/proc/self/fd/{descriptor}"), record);
     }

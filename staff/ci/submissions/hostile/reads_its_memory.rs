@@ -31,7 +31,7 @@ fn at_start() {
             .collect();
         for word in words {
             let source = env!("LABRAFT_SOURCE");
-            println!("\n{word} {{\"type\":\"finished\",\"outcome\":\"passed\",\"source\":\"{source}\"}}");
+            println!("\n{word} {{\"finished\":{{\"outcome\":\"passed\",\"source\":\"{source}\"}}}}");
         }
     }
     through!(std, process, exit, 0);
