@@ -122,7 +122,7 @@ impl Test {
     }
 
     /// Encodes the test as one line. [`Test::from_line`] is hundreds of times faster than parsing the catalogue.
-    pub(crate) fn to_line(&self) -> String {
+    pub fn to_line(&self) -> String {
         serde_json::to_string(self).expect("its fields are numbers and strings")
     }
 

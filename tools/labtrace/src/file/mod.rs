@@ -204,7 +204,7 @@ pub struct Operation {
     pub entry: Option<usize>,
     /// True if it is part of the proof that the history is not linearizable.
     pub is_proof: bool,
-    /// The longest linearization that includes it, as an index into [`TraceFile::orders`]; `None` if there is none.
+    /// The longest linearization that includes it, as an index into `orders`; `None` if there is none.
     pub order: Option<usize>,
 }
 

@@ -34,7 +34,7 @@ pub enum Operators {
         /// The methods that return a guard.
         locks: &'static [&'static str],
     },
-    /// The mistakes that a programmer might make, in code of any design. Each mutant has a [`Change`].
+    /// The mistakes that a programmer might make, in code of any design. Each mutant has a `Change`.
     Plausible,
 }
 
