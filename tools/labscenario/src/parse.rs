@@ -60,7 +60,8 @@ impl FromStr for Scenario {
             let line = text.as_bytes()[..BYTES_MAX].split(|&byte| byte == b'\n').count();
             return Err(on(line)(format!("a scenario can be at most {} KiB long", BYTES_MAX / 1024)));
         }
-        let lines = text.trim_start_matches('\u{feff}').lines().map(Words);
+        // A lone carriage return ends a line too. Otherwise, the first comment would hide the rest of the file.
+        let lines = text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r')).map(Words);
         let mut lines = (1..).zip(lines).filter(|(_, words)| !words.peek().is_empty());
         let (line, mut first) = lines.next().unwrap_or((1, Words("")));
         first.version().map_err(on(line))?;
@@ -484,7 +485,10 @@ at 0s drop S0->C0 PutAppend reply 1
     fn comments_blank_lines_and_windows_files_are_accepted() {
         let text = "\u{feff}# why\r\nraftlab scenario 1\r\n\r\n  at 20ms\theal S4# now\r\nservers 5";
         let step = Step::new(Duration::from_millis(20), Action::HealServer(Target::Server(4)));
-        assert_eq!(text.parse::<Scenario>().unwrap().steps, [Step { line: 4, ..step }]);
+        let steps = [Step { line: 4, ..step }];
+        for line_end in ["\r\n", "\r"] {
+            assert_eq!(text.replace("\r\n", line_end).parse::<Scenario>().unwrap().steps, steps);
+        }
     }
 
     #[test]
