@@ -33,7 +33,7 @@ pub enum Error {
     NotRepeatable(String),
     /// The student's code uses a forbidden construct, or has a file that the grader would not find.
     Refused(Vec<Finding>),
-    /// The compiler exceeded its limits, crashed, or was killed.
+    /// The compiler exceeded its limits, crashed, was killed, or reported an error that has no place in the code.
     CompilerEnded {
         /// The crate that it was compiling.
         package: String,
@@ -58,7 +58,9 @@ impl Error {
             | Error::NotRepeatable(_)
             | Error::Refused(_)
             | Error::NeverStarts(_) => exit::FAILED,
-            Error::CompilerEnded { package, .. } if is_students_crate(package) => exit::FAILED,
+            Error::CompilerEnded { package, is_certain: true, .. } if is_students_crate(package) => {
+                exit::FAILED
+            }
             Error::Usage(_) => exit::WRONG_USAGE,
             Error::Kit(_)
             | Error::DoesNotCompile { is_students: false, .. }
@@ -118,7 +120,11 @@ impl Display for Error {
             Error::Usage(text) | Error::Kit(text) | Error::Interrupted(text) => f.write_str(text),
             Error::NotRepeatable(why) => write!(f, "nothing was graded: {why}"),
             Error::CompilerEnded { text, is_certain, .. } => {
-                let next = if *is_certain { "" } else { "; if it happens again, this code is the cause" };
+                let next = if *is_certain {
+                    ""
+                } else {
+                    "\nIf the machine has enough disk space and memory, and it happens again, this\ncode is the cause."
+                };
                 write!(f, "{text}, so nothing was graded{next}")
             }
             Error::NeverStarts(text) => f.write_str(text),

@@ -8,7 +8,7 @@
 
 use std::fmt::Write as _;
 use std::fs;
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -27,10 +27,13 @@ fn main() -> ExitCode {
         _ => judge(Path::new(&file), picture.map(Path::new), first.as_deref()),
     };
     match result {
-        Ok((code, report)) => {
-            println!("{report}");
-            ExitCode::from(code)
-        }
+        Ok((code, report)) => match writeln!(io::stdout(), "{report}") {
+            Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
+                eprintln!("cannot write the report: {error}");
+                ExitCode::from(3)
+            }
+            _ => ExitCode::from(code),
+        },
         Err(mistake) => {
             eprintln!("{mistake}");
             ExitCode::from(2)

@@ -306,8 +306,11 @@ fn read(input: impl Read) -> io::Result<String> {
 }
 
 fn print(text: &str) {
-    // An error means that the reader has closed the pipe.
-    let _ = writeln!(io::stdout(), "{text}");
+    if let Err(error) = writeln!(io::stdout(), "{text}")
+        && error.kind() != io::ErrorKind::BrokenPipe
+    {
+        eprintln!("cannot write the output: {error}");
+    }
 }
 
 fn print_verdict(text: &str, is_marked: bool) {

@@ -73,10 +73,10 @@ impl Diagnostic {
         CompileError { code: self.code.as_ref().map(|code| code.code.clone()), message: self.message.clone() }
     }
 
-    /// True if the cause is an artifact of an earlier build rather than the code being compiled.
-    fn is_of_what_was_built(&self) -> bool {
+    /// False if the cause may be the machine, such as a full disk, or an artifact of an earlier build.
+    fn is_in_source(&self) -> bool {
         let code = self.code.as_ref().map_or("", |code| code.code.as_str());
-        CRATE_ERRORS.contains(&code) || self.message.starts_with("linking with")
+        !self.spans.is_empty() && !CRATE_ERRORS.contains(&code)
     }
 }
 
@@ -108,7 +108,7 @@ impl From<Error> for Failed {
 struct FirstError {
     package: String,
     error: CompileError,
-    is_of_what_was_built: bool,
+    is_in_source: bool,
 }
 
 /// Like [`run`]. If the build fails due to an interrupted build's leftovers, cleans and retries.
@@ -241,7 +241,7 @@ fn read_messages(
         let package = message.package_id.as_deref().map(package_name).unwrap_or_default().to_owned();
         if let Some(diagnostic) = message.message.filter(|_| message.reason == "compiler-message") {
             let is_error = diagnostic.level.starts_with("error");
-            let is_of_what_was_built = diagnostic.is_of_what_was_built();
+            let is_in_source = diagnostic.is_in_source();
             let error = diagnostic.to_error();
             if diagnostic.level == "warning" && is_students_crate(&package) {
                 match Subject::of(kit, &diagnostic.spans) {
@@ -262,7 +262,7 @@ fn read_messages(
                 on_diagnostic(&text);
             }
             if is_error {
-                built.first_error.get_or_insert(FirstError { package, error, is_of_what_was_built });
+                built.first_error.get_or_insert(FirstError { package, error, is_in_source });
                 built.located_errors.push(LocatedError { text, spans: diagnostic.spans });
             }
         } else if let Some(target) = message.target {
@@ -319,11 +319,14 @@ fn read_own(
 
 /// Explains a failed build using its first compiler error or, if there is none, cargo's own message.
 fn failure(what: &str, first_error: Option<FirstError>, said: &str) -> Failed {
-    if let Some(FirstError { package, error, is_of_what_was_built }) = first_error {
+    if let Some(FirstError { package, error, is_in_source }) = first_error {
+        if !is_in_source {
+            let text = format!("the compiler failed while compiling {package} ({})", error.message);
+            return Error::CompilerEnded { package, text, is_certain: false }.into();
+        }
         let is_students = is_students_crate(&package);
-        let is_doubtful = is_of_what_was_built || !is_students;
         let failed = Failed::from(Error::DoesNotCompile { package, is_students });
-        return Failed { first_error: Some(error), is_doubtful, ..failed };
+        return Failed { first_error: Some(error), is_doubtful: !is_students, ..failed };
     }
     if let Some((package, how)) = compiler_that_ended(said) {
         let text = format!("the compiler {how} while compiling {package}");

@@ -9,6 +9,7 @@ use crate::kit::checksums::{self, Change};
 use crate::kit::identity::{IDENTITY, Identity};
 use crate::kit::pristine::{self, ORIGINAL};
 use crate::kit::{Kit, ungraded};
+use crate::os::disk;
 use crate::terminal::{self, BAD, GOOD, fitted, painted, put};
 use crate::{os, students};
 
@@ -82,27 +83,15 @@ fn parse_version(line: &str) -> Option<(u32, u32)> {
     Some((numbers.next()?.parse().ok()?, numbers.next()?.parse().ok()?))
 }
 
-#[cfg(unix)]
 fn space(kit: &Kit) -> Diagnosis {
-    let folder = kit.target().ancestors().find(|folder| folder.exists()).unwrap_or(kit.root());
-    match rustix::fs::statvfs(folder) {
-        Ok(disk) => {
-            let free = disk.f_bavail * disk.f_frsize;
-            let gib = free as f64 / f64::from(1 << 30);
-            Diagnosis {
-                is_ok: free >= SPACE_NEEDED,
-                text: format!("{gib:.1} GiB free on disk (the kit needs {} GiB)", SPACE_NEEDED >> 30),
-            }
-        }
-        Err(error) => {
-            Diagnosis { is_ok: false, text: format!("cannot determine the free disk space: {error}") }
-        }
+    let Some(free) = disk::free_space(kit.target()) else {
+        return Diagnosis { is_ok: true, text: "free disk space: not checked on this platform".into() };
+    };
+    let gib = free as f64 / f64::from(1 << 30);
+    Diagnosis {
+        is_ok: free >= SPACE_NEEDED,
+        text: format!("{gib:.1} GiB free on disk (the kit needs {} GiB)", SPACE_NEEDED >> 30),
     }
-}
-
-#[cfg(not(unix))]
-fn space(_kit: &Kit) -> Diagnosis {
-    Diagnosis { is_ok: true, text: "free disk space: not checked on this platform".into() }
 }
 
 /// The first of the student's files that cannot be read as source code, or else those that are misnamed.

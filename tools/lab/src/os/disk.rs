@@ -54,6 +54,19 @@ pub fn write_first(file: &Path, content: impl AsRef<[u8]>) -> Result<(), Error> 
     .map_err(|error| Error::file("write", file, &error))
 }
 
+/// The bytes that can still be written in `folder`, or where it will be. `None` if the system does not tell.
+#[cfg(unix)]
+pub fn free_space(folder: &Path) -> Option<u64> {
+    let disk = rustix::fs::statvfs(folder.ancestors().find(|folder| folder.exists())?).ok()?;
+    Some(disk.f_bavail * disk.f_frsize)
+}
+
+/// The standard library cannot tell on other systems.
+#[cfg(not(unix))]
+pub fn free_space(_folder: &Path) -> Option<u64> {
+    None
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -151,6 +151,11 @@ impl Grades {
         }
     }
 
+    /// The tests whose process ended without a verdict.
+    pub fn died(&self) -> Vec<Test> {
+        self.0.iter().filter(|grade| grade.run.has_died).map(|grade| grade.test.clone()).collect()
+    }
+
     /// The grade of `test`, if it is a failure with a report.
     pub(crate) fn reportable(&self, test: Option<&Test>) -> Option<&Grade> {
         self.0.iter().find(|grade| test.is_some_and(|test| test.id == grade.test.id) && is_reportable(grade))

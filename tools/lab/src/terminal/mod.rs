@@ -19,6 +19,7 @@ pub(crate) use labtrace::report::fit_text as fitted;
 use labtrace::report::{Layout, Report};
 
 use crate::error::Error;
+use crate::exit::KIT_FAILED;
 
 /// The style for success.
 pub const GOOD: Style = AnsiColor::Green.on_default();
@@ -38,7 +39,7 @@ pub(crate) fn exit_on_closed_pipe_with(code: u8) {
 }
 
 /// Prints to standard output. If that fails, the process exits: by default with code 0 if the reader closed the pipe,
-/// and with code 3 otherwise.
+/// and otherwise with the reason and code 3.
 pub fn put(text: impl Display) {
     let mut out = anstream::stdout().lock();
     end_unless_printed(write!(out, "{text}").and_then(|()| out.flush()));
@@ -51,11 +52,12 @@ pub fn put_bytes(bytes: &[u8]) {
 }
 
 fn end_unless_printed(printed: std::io::Result<()>) {
-    if let Err(error) = printed {
-        let code =
-            if error.kind() == ErrorKind::BrokenPipe { ON_CLOSED_PIPE.load(Ordering::Relaxed) } else { 3 };
-        std::process::exit(code.into());
+    let Err(error) = printed else { return };
+    if error.kind() == ErrorKind::BrokenPipe {
+        std::process::exit(ON_CLOSED_PIPE.load(Ordering::Relaxed).into());
     }
+    print_error(&Error::Kit(format!("the output is incomplete, because it cannot be written:\n  {error}")));
+    std::process::exit(KIT_FAILED.into());
 }
 
 /// Prints a line to standard error.

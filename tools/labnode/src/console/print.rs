@@ -1,12 +1,16 @@
 //! Printing that does not panic when the reader closes the pipe, as `head` does.
 
 use std::fmt::Display;
-use std::io::Write;
+use std::io::{ErrorKind, Write};
 
 /// Prints to standard output.
 pub(crate) fn put(text: impl Display) {
     let mut stdout = std::io::stdout().lock();
-    _ = write!(stdout, "{text}").and_then(|()| stdout.flush());
+    if let Err(error) = write!(stdout, "{text}").and_then(|()| stdout.flush())
+        && error.kind() != ErrorKind::BrokenPipe
+    {
+        warn(format_args!("cannot write the output: {error}"));
+    }
 }
 
 /// Prints a line to standard error.

@@ -262,6 +262,11 @@ pub(crate) fn print(
     for obstacle in conflict.into_iter().chain(unsettled(out, plan, reports)) {
         say(&format!("warning: you cannot export yet, because\n  {obstacle}"));
     }
+    check_kit_errors(reports)
+}
+
+/// Fails if the kit or the machine has left one of these submissions without a score.
+pub(crate) fn check_kit_errors(reports: &[Report]) -> Result<(), Error> {
     match reports.iter().filter(|report| report.facts.status == Status::KitTrouble).count() {
         0 => Ok(()),
         failed => Err(Error::Kit(format!(

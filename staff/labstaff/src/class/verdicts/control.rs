@@ -12,15 +12,13 @@ use lab::build::Binaries;
 use lab::kit::{Code, Kit};
 use lab::run::grade::Grade;
 use lab::run::runner;
-use lab::students::labs;
 use labgrading::{Class, SeedRange, Test};
-use lablauncher::code::reference_of;
 use laboutput::Folder;
 use laboutput::quoted;
 use labworktree::Overlay;
 use serde::{Deserialize, Serialize};
 
-use super::reference::as_students;
+use super::reference;
 use crate::class::results_folder::plan::{PLAN, Plan};
 use crate::class::scores::report::Report;
 use crate::folder::entries;
@@ -150,10 +148,7 @@ impl Control {
         mut requests: Vec<Request<'_>>,
         run_reference: impl FnOnce(&Overlay, Vec<Request<'_>>) -> Result<Vec<Run>, Error>,
     ) -> Result<Control, Error> {
-        let written = labs()
-            .iter()
-            .filter(|lab| code.given_for(lab).is_none() && kit.root().join(reference_of(lab)).is_dir());
-        let reference = as_students(kit, Overlay::default(), &Vec::from_iter(written)).unwrap_or_default();
+        let reference = reference::in_place_of(kit, code);
         let mut control = Control {
             schema: SCHEMA.into(),
             tests: tests_hash(plan).into(),

@@ -11,7 +11,7 @@ use lab::os::disk;
 use lab::os::sandbox::Sandbox;
 use lab::run::grade::Grades;
 use lab::run::runner;
-use lab::students::{is_students_crate, labs};
+use lab::students::labs;
 use lab::terminal::interrupt;
 use lab::{Error, lint};
 use labgrading::{Catalog, Credit, SeedRange, Test};
@@ -20,18 +20,18 @@ use labworktree::{Overlay, WorkTree};
 use super::control::{self, Request, Run};
 use super::facts::Protection;
 use super::hidden_seeds::Secret;
-use super::kit_hash;
 use super::outcome::{NotBuilt, Refused, Status, SubmissionOutcome};
 use super::partial_credit::{Shares, count_seeds};
 use super::sandboxes::{self, Layer};
 use super::unscored::Unscored;
+use super::{blame, kit_hash, reference};
 use crate::class::intake::submission::Submission;
 use crate::class::overview::table;
 use crate::class::results_folder::plan::Plan;
 use crate::stderr::{folded, say};
 
-/// The kit package that depends on the students' crates.
-const HARNESS: &str = "harness";
+/// With less free space than this, a submission that is only a little larger than the reference may fail to build.
+const SPACE_MIN: u64 = 256 << 20;
 
 /// What to do if the kit builds, but in no sandbox.
 const HIDDEN_BY_SANDBOX: &str = "Nothing was graded. The kit does build outside the sandbox, which sees only Cargo's `config.toml` or \
@@ -48,9 +48,26 @@ enum Ran {
         source: String,
         /// A kit file that changed during the run.
         changed: Option<PathBuf>,
+        /// The tests whose process ended without a verdict.
+        died: Vec<Test>,
     },
-    /// The tests could not be built.
+    /// The tests could not be built, because of an error in the code or one of the stated limits.
     Refused(Refused),
+    /// The build failed with these errors, which have no place in the code.
+    Failed(String),
+    /// The kit could not run the tests that were built.
+    KitTrouble(String),
+}
+
+impl Ran {
+    /// True if the machine may have caused a failure.
+    fn is_doubtful(&self) -> bool {
+        match self {
+            Ran::Graded { died, .. } => !died.is_empty(),
+            Ran::Refused(_) | Ran::KitTrouble(_) => false,
+            Ran::Failed(_) => true,
+        }
+    }
 }
 
 /// Grades submissions one at a time.
@@ -64,6 +81,8 @@ pub(crate) struct Grader<'a> {
     secret: Secret,
     /// Disabled layers of protection.
     without: &'a [Layer],
+    /// The reference, which shows whether the machine works.
+    reference: Overlay,
     /// A hash of the kit.
     kit_hash: String,
     /// The work tree with its sandbox, if any. Set once the kit itself has been built.
@@ -92,7 +111,7 @@ pub(crate) trait Grading {
     ///
     /// # Errors
     ///
-    /// If the user interrupts grading. All other failures are reported as outcomes.
+    /// If the user interrupts grading, or if the machine cannot grade the reference either.
     fn grade(
         &mut self,
         name: &str,
@@ -166,6 +185,7 @@ impl Grading for Grader<'_> {
 impl<'a> Grader<'a> {
     pub(crate) fn new(
         catalog: &'a Catalog,
+        kit: &Kit,
         tree: WorkTree,
         tests: Vec<&'a Test>,
         code: Code,
@@ -175,6 +195,7 @@ impl<'a> Grader<'a> {
     ) -> Grader<'a> {
         Grader {
             catalog,
+            reference: reference::in_place_of(kit, code),
             kit_hash: kit_hash::of(tree.files()),
             tree,
             tests,
@@ -193,14 +214,59 @@ impl<'a> Grader<'a> {
         if submission.files.is_empty() {
             return Ok(SubmissionOutcome::NothingToGrade);
         }
-        match self.build_and_run(submission, credit) {
-            Err(interrupted @ Error::Interrupted(_)) => Err(interrupted),
-            Err(error) => {
-                // The next submission must not be affected.
-                self.tree.discard_what_was_built()?;
-                Ok(SubmissionOutcome::KitTrouble(error.to_string()))
-            }
-            outcome => outcome,
+        let overlay = overlay(submission);
+        as_far_as_built(self.tests.clone(), |tests| {
+            blame::confirmed(
+                || self.attempt(&overlay, tests, credit),
+                Ran::is_doubtful,
+                |ran| self.check_machine(tests, ran),
+            )
+        })
+    }
+
+    /// Fails unless the reference gets through the step at which a submission's `tests` have failed.
+    fn check_machine(&self, tests: &[&Test], ran: &Ran) -> Result<(), Error> {
+        let died: Vec<&Test> = match ran {
+            Ran::Graded { died, .. } => died.iter().collect(),
+            _ => Vec::new(),
+        };
+        let mut checked = self.try_reference(tests, &died);
+        if matches!(&checked, Err(error) if !matches!(error, Error::Interrupted(_))) {
+            // The submission may have filled the disk, or damaged what was built.
+            checked = self.tree.discard_what_was_built().and_then(|()| self.try_reference(tests, &died));
+        }
+        checked.map_err(|error| match error {
+            Error::Interrupted(_) => error,
+            _ => Error::Kit(folded(&format!(
+                "this machine cannot grade the reference either, so the submission got no score. Free some disk space or \
+                 memory, and repeat the command.\n{error}"
+            ))),
+        })
+    }
+
+    /// Builds the reference for `tests`, and runs it on those that have `died`.
+    fn try_reference(&self, tests: &[&Test], died: &[&Test]) -> Result<(), Error> {
+        let kit = self.work_tree().1;
+        let build = |overlay: &Overlay| {
+            self.tree.lay_over(overlay)?;
+            self.build(kit, tests, &mut String::new())
+        };
+        let binaries = match build(&self.reference) {
+            // A course may have broken its reference.
+            Err(Error::DoesNotCompile { .. }) => build(&Overlay::default())?,
+            built => built?,
+        };
+        if let Some(free) = disk::free_space(kit.target()).filter(|free| *free < SPACE_MIN) {
+            return Err(Error::Kit(format!(
+                "only {} MiB are free in {}",
+                free >> 20,
+                kit.target().display()
+            )));
+        }
+        let grades = runner::all(died, &binaries.verdicts_only(), |test| self.seeds(test)[0], |_| {})?;
+        match grades.died().first() {
+            Some(test) => Err(Error::Kit(format!("the process of {} was killed", test.id))),
+            None => Ok(()),
         }
     }
 
@@ -291,66 +357,66 @@ impl<'a> Grader<'a> {
         build(self.catalog, kit, tests, self.code, Some(errors))
     }
 
-    fn build_and_run(&self, submission: &Submission, credit: Credit) -> Result<SubmissionOutcome, Error> {
-        self.tree.lay_over(&overlay(submission))?;
-        as_far_as_built(self.tests.clone(), |tests| self.run(tests, credit))
-    }
-
-    /// Builds the code in the work tree, and runs `tests` on it.
-    fn run(&self, tests: &[&Test], credit: Credit) -> Result<Ran, Error> {
+    /// Builds a submission, and runs `tests` on it.
+    fn attempt(&self, submission: &Overlay, tests: &[&Test], credit: Credit) -> Result<Ran, Error> {
         let mut errors = String::new();
-        let kit = self.place.as_ref().expect("the kit is built first");
-        let built = match self.build(kit, tests, &mut errors) {
-            // Retry once: if the submission is the cause, the error will recur.
-            Err(Error::CompilerEnded { is_certain: false, .. }) => self.build(kit, tests, &mut errors),
-            built => built,
-        };
+        // A submission's paths can be too long for the file system.
+        let built =
+            self.tree.lay_over(submission).and_then(|()| self.build(self.work_tree().1, tests, &mut errors));
         let refused = |status, errors| Ok(Ran::Refused(Refused { status, errors }));
-        let binaries = match built {
-            Ok(binaries) => binaries,
-            Err(Error::DoesNotCompile { package, .. }) if is_built_from_submissions(&package) => {
-                return refused(Status::DoesNotCompile, errors);
-            }
-            Err(Error::CompilerEnded { package, text, .. }) if is_built_from_submissions(&package) => {
-                return refused(Status::DoesNotCompile, format!("error: {text}\n{errors}"));
-            }
-            Err(Error::NeverStarts(text)) => {
-                return refused(Status::DoesNotCompile, format!("error: {text}\n"));
+        match built {
+            Ok(binaries) => match self.run(tests, &binaries, credit) {
+                Err(Error::Kit(text)) => {
+                    // The next submission must not be affected.
+                    self.tree.discard_what_was_built()?;
+                    Ok(Ran::KitTrouble(text))
+                }
+                ran => ran,
+            },
+            Err(Error::DoesNotCompile { is_students: true, .. }) => refused(Status::DoesNotCompile, errors),
+            Err(Error::CompilerEnded { text, is_certain: true, .. }) => {
+                refused(Status::DoesNotCompile, format!("error: {text}\n{errors}"))
             }
             Err(Error::Refused(refusals)) => {
                 let is_misnamed = refusals.iter().all(lint::Finding::is_about_file_name);
                 let status = if is_misnamed { Status::DoesNotCompile } else { Status::NotAllowed };
-                return refused(status, lint::describe(&refusals));
+                refused(status, lint::describe(&refusals))
             }
-            Err(Error::NotRepeatable(why)) => {
-                return refused(Status::NotAllowed, format!("error: {why}\n"));
+            Err(Error::NotRepeatable(why)) => refused(Status::NotAllowed, format!("error: {why}\n")),
+            Err(Error::DoesNotCompile { .. }) => Ok(Ran::Failed(errors)),
+            Err(Error::CompilerEnded { text, .. } | Error::NeverStarts(text) | Error::Kit(text)) => {
+                Ok(Ran::Failed(format!("error: {text}\n{errors}")))
             }
-            Err(Error::Kit(text)) => return Err(Error::Kit(format!("{text}\n{errors}"))),
-            Err(error) => return Err(error),
-        };
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Runs `tests` on a submission that has been built.
+    fn run(&self, tests: &[&Test], binaries: &Binaries, credit: Credit) -> Result<Ran, Error> {
         let seal = self.tree.seal()?;
-        let (grades, shares) = self.run_tests(tests, &binaries, credit)?;
+        let (grades, shares, died) = self.run_tests(tests, binaries, credit)?;
         let changed = self.tree.seal()?.first_change_since(&seal).map(Path::to_owned);
         if changed.is_some() {
             self.tree.discard_what_was_built()?;
         }
         // The last lab's hash also covers the labs below it.
         let source = tests.last().map(|test| binaries.source(test).to_owned()).unwrap_or_default();
-        Ok(Ran::Graded { grades, shares, source, changed })
+        Ok(Ran::Graded { grades, shares, source, changed, died })
     }
 
-    /// Runs the tests on the catalogue's seeds and on hidden seeds.
+    /// Runs the tests on the catalogue's seeds and on hidden seeds. Also returns those whose process died.
     fn run_tests(
         &self,
         tests: &[&Test],
         binaries: &Binaries,
         credit: Credit,
-    ) -> Result<(Grades, Shares), Error> {
+    ) -> Result<(Grades, Shares, Vec<Test>), Error> {
         let counts_seeds = credit == Credit::ShareOfSeeds;
         let mut shares = Shares::new();
         let mut grades = runner::all(tests, binaries, |test| self.seeds(test)[0], |_| {})?;
+        let mut died = grades.died();
         if counts_seeds {
-            count_seeds(&grades, binaries, &mut shares)?;
+            died.extend(count_seeds(&grades, binaries, &mut shares)?);
         }
         if self.plan.hidden_seeds > 0 {
             let (secret, count) = (&self.secret, self.plan.hidden_seeds);
@@ -361,8 +427,9 @@ impl<'a> Grader<'a> {
             let wanted = |test: &&Test| counts_seeds || has_passed(test);
             let wanted: Vec<&Test> = tests.iter().copied().filter(wanted).collect();
             let mut hidden = runner::all(&wanted, binaries, |test| secret.seeds(test, count), |_| {})?;
+            died.extend(hidden.died());
             if counts_seeds {
-                count_seeds(&hidden, binaries, &mut shares)?;
+                died.extend(count_seeds(&hidden, binaries, &mut shares)?);
             }
             // Show only a test's first failure.
             hidden.0.retain(|grade| has_passed(&grade.test));
@@ -371,7 +438,7 @@ impl<'a> Grader<'a> {
         for grade in &mut grades.0 {
             grade.partial = shares.get(&grade.test.id).map(|share| share.of_points(grade.max_points()));
         }
-        Ok((grades, shares))
+        Ok((grades, shares, died))
     }
 }
 
@@ -399,10 +466,12 @@ fn as_far_as_built(
     let mut not_built = None;
     loop {
         let refused = match run(&tests)? {
-            Ran::Graded { grades, shares, source, changed } => {
+            Ran::Graded { grades, shares, source, changed, .. } => {
                 return Ok(SubmissionOutcome::Graded { grades, shares, source, not_built, changed });
             }
+            Ran::KitTrouble(text) => return Ok(SubmissionOutcome::KitTrouble(text)),
             Ran::Refused(refused) => refused,
+            Ran::Failed(errors) => Refused { status: Status::DoesNotCompile, errors },
         };
         // Optional stages come late in the catalogue, so the last test may not belong to the highest lab.
         let is_tested = |lab: &&str| tests.iter().any(|test| test.lab() == *lab);
@@ -425,12 +494,6 @@ fn as_kit_error(error: Error) -> Error {
     }
 }
 
-/// True for packages in which a faulty submission can cause a compile error: the student crates and the harness
-/// crates that call them.
-fn is_built_from_submissions(package: &str) -> bool {
-    package.starts_with(HARNESS) || is_students_crate(package)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -448,6 +511,7 @@ mod tests {
                         shares: Shares::new(),
                         source: String::new(),
                         changed: None,
+                        died: Vec::new(),
                     },
                 })
             };

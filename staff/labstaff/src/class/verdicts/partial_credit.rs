@@ -28,9 +28,14 @@ impl Share {
 }
 
 /// Records in `shares` how many seeds each test passed. A test stops at its first failure, so it is rerun on the
-/// remaining seeds until none are left.
-pub(super) fn count_seeds(grades: &Grades, binaries: &Binaries, shares: &mut Shares) -> Result<(), Error> {
+/// remaining seeds until none are left. Returns the tests whose process died in a rerun.
+pub(super) fn count_seeds(
+    grades: &Grades,
+    binaries: &Binaries,
+    shares: &mut Shares,
+) -> Result<Vec<Test>, Error> {
     let mut round = grades.clone();
+    let mut died = Vec::new();
     loop {
         for grade in &round.0 {
             let share = shares.entry(grade.test.id.clone()).or_default();
@@ -48,11 +53,12 @@ pub(super) fn count_seeds(grades: &Grades, binaries: &Binaries, shares: &mut Sha
             |test: &Test| left.iter().find(|(one, _)| one.id == test.id).expect("it is one of them").1;
         let tests: Vec<&Test> = left.iter().map(|(test, _)| *test).collect();
         round = runner::all(&tests, binaries, seeds, |_| {})?;
+        died.extend(round.died());
     }
     for grade in &grades.0 {
         shares.entry(grade.test.id.clone()).or_default().asked += grade.seeds_asked();
     }
-    Ok(())
+    Ok(died)
 }
 
 #[cfg(test)]

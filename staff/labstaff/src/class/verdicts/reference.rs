@@ -4,10 +4,19 @@ use std::fs;
 use std::path::PathBuf;
 
 use lab::Error;
-use lab::kit::Kit;
+use lab::kit::{Code, Kit};
+use lab::students::labs;
 use labgrading::Lab;
 use lablauncher::code::reference_of;
 use labworktree::{Overlay, below, readable};
+
+/// The reference for the labs that students write. It is empty if the course has deleted it.
+pub(crate) fn in_place_of(kit: &Kit, code: Code) -> Overlay {
+    let is_written =
+        |lab: &&Lab| code.given_for(lab).is_none() && kit.root().join(reference_of(lab)).is_dir();
+    let written: Vec<&Lab> = labs().iter().filter(is_written).collect();
+    as_students(kit, Overlay::default(), &written).unwrap_or_default()
+}
 
 /// An overlay that replaces the student's files with the reference for some labs, with `changed` applied.
 pub fn as_students(kit: &Kit, changed: Overlay, labs: &[&Lab]) -> Result<Overlay, Error> {

@@ -7,6 +7,7 @@ mod elle;
 mod report;
 
 use std::fs;
+use std::io::{self, Write};
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -19,10 +20,13 @@ fn main() -> ExitCode {
         _ => Err("usage: labtxn FILE".to_owned()),
     };
     match result {
-        Ok((code, report)) => {
-            println!("{report}");
-            ExitCode::from(code)
-        }
+        Ok((code, report)) => match writeln!(io::stdout(), "{report}") {
+            Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
+                eprintln!("cannot write the report: {error}");
+                ExitCode::from(3)
+            }
+            _ => ExitCode::from(code),
+        },
         Err(message) => {
             eprintln!("{message}");
             ExitCode::from(2)

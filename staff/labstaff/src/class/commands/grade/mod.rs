@@ -59,7 +59,8 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
     let (code, Class { plan, out, .. }) = (arguments.code(), &class);
     let secret = Secret::of(out.path(), arguments.secret.as_deref(), plan.seed_derivation)?;
     let tree = WorkTree::of(kit, &class.left_out)?;
-    let mut grader = Grader::new(catalog, tree, class.tests.clone(), code, plan, secret, &arguments.without);
+    let mut grader =
+        Grader::new(catalog, kit, tree, class.tests.clone(), code, plan, secret, &arguments.without);
     match class.grade(&mut grader)? {
         Some((plan, reports)) => results::print(catalog, out.path(), &reports, &plan, arguments.json),
         None => Ok(()),
@@ -164,7 +165,7 @@ impl<'a> Class<'a> {
         let mine: Vec<_> = plan.submissions.iter().enumerate().filter(is_mine).collect();
         let mut pace = Eta::new(mine.len());
         let mut current = Current::read(out.path())?;
-        for (_, name) in mine {
+        for (_, name) in &mine {
             self.grade_one(grader, name, &mut current, &mut pace)?;
         }
         pace.end();
@@ -172,6 +173,9 @@ impl<'a> Class<'a> {
         if shard != Shard::WHOLE {
             let Shard { number, of } = shard;
             ownership::share(out, number)?;
+            let reports: Vec<Report> =
+                mine.iter().filter_map(|(_, name)| results::read(out.path(), name)).collect();
+            results::check_kit_errors(&reports)?;
             let out = quoted(near(out.path()));
             say(&format!(
                 "shard {number}/{of} is graded. Once all shards are done, run\n  cargo lab collect {out}"

@@ -85,7 +85,7 @@ pub(crate) fn run(
     tests.retain(|test| !hidden.contains(&test.id));
     let is_asked = |test: &&Test| students.stages.iter().any(|stage| stage.id == test.stage());
     let (built, plan) = (tests.iter().copied().filter(is_asked).collect(), Plan::default());
-    let grader = Grader::new(catalog, tree, built, students.code, &plan, secret.clone(), &[]);
+    let grader = Grader::new(catalog, kit, tree, built, students.code, &plan, secret.clone(), &[]);
     let mut writer = Writer { catalog, students: &students, grader, tests, secret, out: Folder::new(&out) };
 
     let (count, mut complete) = (students.submissions.len(), 0);
