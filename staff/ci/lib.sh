@@ -139,6 +139,14 @@ copy_checkout() {
         tar -c -C "$root" --format=posix --ignore-failed-read --null -T - | tar -x -C "$1"
 }
 
+# release_from_lab LAB FOLDER: releases the kit of a course that starts at LAB. It needs `build_lab`.
+release_from_lab() (
+    copy_checkout "$work/starting"
+    cd "$work/starting"
+    { echo "first_lab = \"$1\"" && grep -v '^first_lab' "$root/tests/catalog.toml"; } >tests/catalog.toml
+    CARGO_TARGET_DIR=$target "$lab" release "$2" >/dev/null
+)
+
 # commit_checkout FOLDER: copies the checkout into a new repository. From then on, Git ignores this machine's settings.
 commit_checkout() {
     export GIT_CONFIG_GLOBAL=$work/gitconfig GIT_CONFIG_NOSYSTEM=1

@@ -97,6 +97,17 @@ pub fn code(solution: bool, raft: Option<Whose>, kv: Option<Whose>) -> Code {
     ON_REFERENCE[labs().iter().position(|lab| lab.short_name() == given).unwrap_or(labs().len() - 1)]
 }
 
+/// The code on which a course grades the stages or tests with these `names`: it has the reference for the labs that the
+/// course provides, below the lowest that is named.
+pub fn of_course(catalog: &Catalog, names: &[String]) -> Code {
+    let is_named = |lab: &Lab| names.iter().any(|name| name.starts_with(&lab.id));
+    let given = catalog.provided_labs().into_iter().take_while(|lab| !is_named(lab)).last();
+    match given.and_then(|given| labs().iter().position(|lab| lab.id == given.id)) {
+        Some(position) => ON_REFERENCE[position],
+        None => Code::STUDENT,
+    }
+}
+
 /// False if `code` is student code and `test` would run none of it.
 fn is_judged_by(code: Code, test: &Test) -> bool {
     code == SOLUTION || up_to_lab(test.lab()).iter().any(|lab| code.given_for(lab).is_none())
@@ -116,7 +127,7 @@ pub fn check(code: Code, test: &Test) -> Result<(), Error> {
 }
 
 /// The tests that `names` selects for `code`. If `names` is empty, returns the required tests that can grade `code`,
-/// or the optional tests if there are none.
+/// or else the optional ones that a course requires if it starts at their lab.
 ///
 /// # Errors
 ///
@@ -124,7 +135,11 @@ pub fn check(code: Code, test: &Test) -> Result<(), Error> {
 pub fn select<'a>(catalog: &'a Catalog, code: Code, names: &[String]) -> Result<Vec<&'a Test>, Error> {
     let selected = catalog.select(names)?;
     if names.is_empty() {
-        for mut tests in [selected.clone(), catalog.tests.iter().collect()] {
+        let is_extension = |test: &Test| {
+            catalog.lab(test.lab()).is_some_and(|lab| lab.extensions.iter().any(|id| id == test.stage()))
+        };
+        for mut tests in [selected.clone(), catalog.tests.iter().filter(|test| !is_extension(test)).collect()]
+        {
             tests.retain(|test| is_judged_by(code, test));
             if !tests.is_empty() {
                 return Ok(tests);
@@ -166,7 +181,7 @@ mod tests {
         };
         assert_eq!(stages(SOLUTION), "2a 2b 2c 2d 3a 3b");
         assert_eq!(stages(students_codes()[1]), "3a 3b");
-        assert_eq!(stages(students_codes()[2]), "4a 4b 4c 4d 4e 4f");
+        assert_eq!(stages(students_codes()[2]), "4a 4b 4c");
     }
 
     #[test]

@@ -28,6 +28,8 @@ pub struct Catalog {
     pub policy: Policy,
     /// The labs that the stages belong to.
     pub labs: Vec<Lab>,
+    /// The ID of the lab at which the course starts, if it provides the labs below.
+    first_lab: Option<String>,
     /// The stages.
     pub stages: Vec<Stage>,
     /// The tests of all stages.
@@ -171,6 +173,17 @@ impl Catalog {
     /// The lab with this id.
     pub fn lab(&self, id: &str) -> Option<&Lab> {
         self.labs.iter().find(|lab| lab.id == id)
+    }
+
+    /// The lab at which the course starts, if it provides the labs that this one builds on.
+    pub fn first_lab(&self) -> Option<&Lab> {
+        self.lab(self.first_lab.as_ref()?).filter(|lab| lab.builds_on.is_some())
+    }
+
+    /// The labs whose reference the course provides, lowest layer first.
+    pub fn provided_labs(&self) -> Vec<&Lab> {
+        let below = self.first_lab().and_then(|lab| lab.builds_on.as_deref());
+        below.map(|id| self.up_to_lab(id)).unwrap_or_default()
     }
 
     /// The lab with this id and the labs that it builds on, lowest layer first.

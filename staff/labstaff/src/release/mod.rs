@@ -13,6 +13,7 @@ mod solutions;
 mod test_functions;
 mod update;
 
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -58,13 +59,14 @@ pub(crate) struct ReleaseArguments {
     /// The folder for the kit, which must be empty or not exist yet; or a file such as kit.tar.gz.
     #[arg(value_name = "DIR")]
     place: PathBuf,
-    /// Replace the Raft skeleton with the reference, for a course that starts at lab 3.
+    /// The same as --start-at 3.
     #[arg(long)]
     with_reference_raft: bool,
-    /// Replace both the Raft and service skeletons with the reference, for a course that starts at lab 4.
+    /// The same as --start-at 4.
     #[arg(long)]
     with_reference_kv: bool,
-    /// Include the reference for the labs that LAB builds on, for a course that starts at LAB.
+    /// With --with-answers: include the reference for the labs that LAB builds on. A course states `first_lab` in its
+    /// catalogue instead.
     #[arg(long, value_name = "LAB", conflicts_with_all = ["with_reference_raft", "with_reference_kv"])]
     start_at: Option<String>,
     /// Release the students' files as they are in this kit, even if they have answers, or if hidden code has an
@@ -99,12 +101,12 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
         Some(_) => Output::Kit.check(&place)?,
         None => check_place(kit, &place)?,
     }
-    let start = first_lab(catalog, arguments)?;
     let course = match &arguments.course {
         Some(name) => Course::Named(name.clone()),
         None => published.as_ref().and_then(Identity::of).map_or(Course::Unnamed, |identity| identity.course),
     };
     let model = requested_answers(kit, arguments, &course)?;
+    let start = first_lab(catalog, kit, arguments, model.is_some())?;
     let local = published.as_ref().map(|old| update::local_changes(&place, old)).transpose()?;
     let repository = Repository::open(kit.root()).map_err(unwritten)?;
     let mut files =
@@ -285,18 +287,35 @@ fn version_of(kit: &Kit) -> Option<String> {
     version
 }
 
-/// The course's first lab, if specified in the arguments.
-fn first_lab<'a>(catalog: &'a Catalog, arguments: &ReleaseArguments) -> Result<Option<&'a Lab>, Error> {
+/// The kit's first lab, unless that is the lowest. Only a kit `for_self_study`, which nobody grades, may differ from the
+/// catalogue that it is released with.
+fn first_lab<'a>(
+    catalog: &'a Catalog,
+    kit: &Kit,
+    arguments: &ReleaseArguments,
+    for_self_study: bool,
+) -> Result<Option<&'a Lab>, Error> {
+    let file = kit.root().join(CATALOG);
+    let text = fs::read_to_string(&file).map_err(|error| Error::file("read", &file, &error))?;
+    let stated = Catalog::read(&text)?.first_lab().and_then(|lab| catalog.lab(&lab.id));
     let id = match &arguments.start_at {
         Some(id) => id.as_str(),
         None if arguments.with_reference_kv => "4",
         None if arguments.with_reference_raft => "3",
-        None => return Ok(None),
+        None => return Ok(stated),
     };
-    let lab = catalog.labs.iter().find(|lab| lab.id == id).ok_or_else(|| {
+    let lab = catalog.lab(id).ok_or_else(|| {
         Error::Usage(format!("tests/catalog.toml has no lab {id} to start at; nothing was written"))
     })?;
-    Ok(lab.builds_on.is_some().then_some(lab))
+    let asked = lab.builds_on.is_some().then_some(lab);
+    if asked != stated && !for_self_study {
+        return Err(Error::Usage(format!(
+            "the catalogue does not say that the course starts at lab {id}, so\n\
+             `cargo lab grade` would grade the wrong labs. Put this line at the top of\n\
+             tests/catalog.toml, in place of any other `first_lab`, and commit it:\n  first_lab = \"{id}\"\nnothing was written"
+        )));
+    }
+    Ok(asked)
 }
 
 /// The labs that `lab` builds on, lowest first.

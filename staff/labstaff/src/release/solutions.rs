@@ -8,6 +8,7 @@ use labgrading::{find_todos, is_of_module};
 use laboutput::quoted;
 use labrelease::Files;
 
+use super::ARCHIVE;
 use crate::stderr;
 
 /// The students' modules in which `new` leaves less to write than `old`.
@@ -34,9 +35,17 @@ pub(super) fn confirm(modules: &[&str]) -> Result<bool, Error> {
 
 /// The warning that the kit at `place`, which was `old`, now has the solutions of `modules`.
 pub(super) fn warning(modules: &[&str], old: &Files, place: &Path, as_it_is: bool) -> String {
+    let for_self_study = old.contains_key(ARCHIVE);
     let first = labs().iter().find(|lab| lab.modules.iter().any(|module| todos(old, module) != Some(0)));
-    let start = first.filter(|lab| lab.builds_on.is_some()).map(|lab| format!(" --start-at {}", lab.id));
-    let (restore, keep) = if as_it_is { ("restore your skeletons, then ", " --as-it-is") } else { ("", "") };
+    let start = first
+        .filter(|lab| lab.builds_on.is_some() && for_self_study)
+        .map(|lab| format!(" --start-at {}", lab.id));
+    let restore = match (as_it_is, for_self_study) {
+        (true, _) => "restore your skeletons, then ",
+        (false, true) => "",
+        (false, false) => "restore `first_lab` in tests/catalog.toml, then ",
+    };
+    let keep = if as_it_is { " --as-it-is" } else { "" };
     format!(
         "warning: this update has added the solution of:\n  {}\nDo not commit it unless students should have it.\n\
          To undo that, {restore}run:\n  cargo lab release {} --update --force{}{keep}",
@@ -62,7 +71,15 @@ mod tests {
 
     #[test]
     fn undoing_keeps_the_labs_that_were_provided_before() {
-        let undo = |raft| warning(&[], &kit(raft, "todo!()"), Path::new("kit"), false);
+        let of_course = warning(&[], &kit("", "todo!()"), Path::new("kit"), false);
+        assert!(
+            of_course.contains("restore `first_lab`") && of_course.ends_with("release kit --update --force")
+        );
+        let undo = |raft| {
+            let mut old = kit(raft, "todo!()");
+            old.insert(ARCHIVE.into(), Vec::new());
+            warning(&[], &old, Path::new("kit"), false)
+        };
         assert!(undo("todo!()").ends_with("release kit --update --force"));
         assert!(undo("").ends_with("release kit --update --force --start-at 3"));
     }

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::support::{hand_in, lab_in, listing, path, read};
-use crate::updates::{append, expect, git, review, small_kit, track_all};
+use crate::updates::{append, expect, git, review, small_kit, start_at, track_all};
 
 const MAIN: &str = "tests/raft_2a/main.rs";
 const SECRET: &str = "// The exam's secret.\n";
@@ -103,7 +103,8 @@ fn a_course_needs_the_list_only_if_it_hides_something() {
     }
     hand_in(staffs, "staff", &[("hidden/data/1.txt", SECRET), ("solutions/raft/NOTES.md", SECRET)]);
     let lines = ":\n  publish labraft/src/raft/NOTES.md\n  publish tests/notes.txt\n";
-    release(staffs, &["--with-reference-kv", "--as-it-is"], 2, lines);
+    start_at(staffs, "4");
+    release(staffs, &["--as-it-is"], 2, lines);
 }
 
 #[test]

@@ -73,6 +73,13 @@ pub(crate) fn append(staffs: &Path, file: &str, text: &str) {
     hand_in(staffs, "", &[(file, &(read(&staffs.join(file)) + text))]);
 }
 
+/// States the course's first lab in its catalogue.
+pub(crate) fn start_at(staffs: &Path, lab: &str) {
+    let catalog = read(&staffs.join("tests/catalog.toml"));
+    let rest: String = catalog.split_inclusive('\n').filter(|line| !line.starts_with("first_lab")).collect();
+    hand_in(staffs, "tests", &[("catalog.toml", &format!("first_lab = \"{lab}\"\n{rest}"))]);
+}
+
 /// Makes a folder a Git repository that tracks all its files.
 pub(crate) fn track_all(folder: &Path) {
     git(folder, "init --quiet");
@@ -92,7 +99,8 @@ fn an_update_is_read_from_either_archive_and_keeps_the_given_raft() {
         );
         place
     };
-    let kit = release("kit", &["--with-reference-raft"]);
+    start_at(staffs.path(), "3");
+    let kit = release("kit", &[]);
     for archive in ["new.tar.gz", "new.zip"] {
         fs::remove_file(kit.join("tests/raft_2a/main.rs")).expect("the kit has it");
         expect(
@@ -107,6 +115,7 @@ fn an_update_is_read_from_either_archive_and_keeps_the_given_raft() {
     expect(&kit, &["update", path(&folder.path().join("new.zip"))], 0, "copies of your versions are in");
     assert_eq!(read(&kit.join(".raftlab/backups/1/tests/raft_2a/main.rs")), test);
     assert!(kit.join("tests/mine.rs").exists());
+    start_at(staffs.path(), "2");
     let forgetful = release("forgetful", &[]);
     expect(&kit, &["update", path(&forgetful)], 2, "  labraft/src/raft/mod.rs\n");
     assert!(kit.join("labraft/src/raft/mod.rs").is_file());
@@ -126,14 +135,34 @@ fn an_update_is_published_into_the_folder_that_students_clone() {
     fs::write(kit.join("README.md"), "our course").expect("it can be written");
     release(&[], 2, "add --update");
     release(&["--update", "--course", "CS 2"], 2, "does not belong to the same course");
-    let said = release(&["--update", "--with-reference-raft"], 0, "belongs to the course \"CS 1\"");
+    release(&["--update", "--with-reference-raft"], 2, "\n  first_lab = \"3\"\n");
+    start_at(staffs.path(), "3");
+    release(&["--update", "--start-at", "4"], 2, "\n  first_lab = \"4\"\n");
+    let said = release(&["--update"], 0, "belongs to the course \"CS 1\"");
     assert!(said.contains("has added the solution of:\n  labraft/src/raft\n"), "{said}");
     assert!(said.ends_with(" --update --force\n") && !said.contains("Commit and push"), "{said}");
+    start_at(staffs.path(), "2");
     release(&["--update"], 2, "finished code that the new kit lacks");
     assert!(kit.join("labraft/src/raft/mod.rs").is_file());
     release(&["--update", "--force"], 0, "Commit and push");
     assert!(kit.join("labraft/src/raft.rs").is_file() && !kit.join("labraft/src/raft").exists());
     assert_eq!(read(&kit.join("README.md")), "our course");
+}
+
+#[test]
+fn a_file_that_is_deleted_only_from_the_published_folder_is_named() {
+    let staffs = small_kit();
+    let folder = tempfile::tempdir().expect("a folder can be created");
+    let kit = folder.path();
+    hand_in(staffs.path(), "for-students", &[("exam.md", "Question 1")]);
+    expect(staffs.path(), &["release", path(kit)], 0, "exam.md");
+    fs::remove_file(kit.join("exam.md")).expect("it was released");
+    let update = ["release", path(kit), "--update"];
+    expect(staffs.path(), &update, 0, "kit-files.tar:\n  exam.md\n");
+    fs::remove_file(staffs.path().join("for-students/exam.md")).expect("it can be removed");
+    assert!(!expect(staffs.path(), &update, 0, "").contains("can still read"));
+    let archive = fs::read(kit.join(pristine::ORIGINAL)).expect("the kit has it");
+    assert!(!String::from_utf8_lossy(&archive).contains("Question 1"));
 }
 
 #[test]
@@ -262,7 +291,8 @@ fn answers_stop_a_release_even_if_they_are_committed() {
 
     // Asking for one answer does not ask for the others.
     fs::remove_dir_all(staffs.join("tools/labraft-solved")).expect("it can be removed");
-    for option in ["--as-it-is", "--with-reference-raft"] {
+    for (lab, option) in [("3", "--with-reference-raft"), ("2", "--as-it-is")] {
+        start_at(staffs, lab);
         expect(staffs, &[&release[..], &[option]].concat(), 2, "  labraft/src/raft_mine.rs\n    line ");
     }
 

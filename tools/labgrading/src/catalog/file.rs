@@ -45,6 +45,7 @@ impl Error for CatalogError {}
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
+    first_lab: Option<Spanned<String>>,
     #[serde(default)]
     policy: Policy,
     checkpoint_defaults: Defaults,
@@ -148,8 +149,14 @@ pub(super) fn parse(text: &str) -> Result<Catalog, CatalogError> {
         CatalogError::at(text, error.span().unwrap_or_default(), error.message().to_owned())
     })?;
     let labs = file.lab.map_or_else(|| Ok(released::labs()), |entries| labs(text, entries))?;
+    if let Some(first) = &file.first_lab
+        && !labs.iter().any(|lab| lab.id == *first.get_ref())
+    {
+        return Err(CatalogError::at(text, first.span(), format!("there is no lab \"{}\"", first.get_ref())));
+    }
+    let first_lab = file.first_lab.map(Spanned::into_inner);
     let prerequisites = prerequisites(text, &file.stage)?;
-    let mut catalog = Catalog { policy: file.policy, labs, stages: Vec::new(), tests: Vec::new() };
+    let mut catalog = Catalog { policy: file.policy, labs, first_lab, stages: Vec::new(), tests: Vec::new() };
     for (stage, prerequisites) in file.stage.into_iter().zip(prerequisites) {
         let precautions = stage.checkpoint_precautions.or(file.checkpoint_defaults.precautions);
         for entry in &stage.checkpoints {
@@ -442,6 +449,14 @@ tests = [
         let catalog = parse(&format!("{defaults}{labs}[[stage]]{stage}]\n")).unwrap();
         let ids = |lab: &str| catalog.up_to_lab(lab).iter().map(|lab| lab.id.clone()).collect::<Vec<_>>();
         assert_eq!((ids("2"), ids("9")), (vec!["2".to_owned()], vec!["2".to_owned(), "9".to_owned()]));
+    }
+
+    #[test]
+    fn the_labs_below_the_first_are_provided() {
+        let with = |line: &str| parse(&format!("{line}\n{STAGE}]\n"));
+        let provided = |line: &str| with(line).unwrap().provided_labs().len();
+        assert_eq!([provided(""), provided("first_lab = \"2\""), provided("first_lab = \"3\"")], [0, 0, 1]);
+        assert_eq!(with("first_lab = \"7\"").unwrap_err().message, "there is no lab \"7\"");
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! `cargo lab similar`: prepares a class's submissions for a plagiarism detector.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -49,9 +50,14 @@ pub(crate) fn run(kit: &Kit, arguments: &SimilarArguments) -> Result<(), Error> 
     if !folder.is_dir() {
         return Err(Error::Usage(format!("there is no folder '{}'", folder.display())));
     }
+    // Every submission has the same code for the labs that the course provides.
+    let provided = students::catalog()?.provided_labs();
+    let mut modules: BTreeSet<&str> = students::modules().collect();
+    modules.retain(|module| !provided.iter().any(|lab| lab.modules.iter().any(|own| own == module)));
     let mut count = 0;
     for (name, place) in discover::submissions_in(folder)? {
-        let submission = Submission::read(kit, &place, &students::modules().collect())?;
+        let mut submission = Submission::read(kit, &place, &modules)?;
+        submission.files.retain(|file| !provided.iter().any(|lab| students::is_of_lab(&file.path, lab)));
         for file in &submission.files {
             disk::write(&out.join("submissions").join(&name).join(flat(&file.path)), &file.content)?;
         }
@@ -70,7 +76,7 @@ pub(crate) fn run(kit: &Kit, arguments: &SimilarArguments) -> Result<(), Error> 
         }
         files.iter().try_for_each(|file| disk::write(&folder.join(flat(&file.path)), &file.text))?;
     }
-    for file in kit.files_of(&students::modules().collect())? {
+    for file in kit.files_of(&modules)? {
         disk::write(&out.join("skeleton").join(flat(&file.path)), &file.text)?;
     }
     let out = near(out).display();

@@ -9,7 +9,9 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use lab::Error;
+use lab::kit::Code;
 use labgrading::bytes_hash;
+use lablauncher::code::students_codes;
 use laboutput::Folder;
 use serde::{Deserialize, Serialize};
 
@@ -114,6 +116,11 @@ impl Plan {
         self.assignment
             .as_ref()
             .is_none_or(|assignment| assignment.inputs.get(name).is_some_and(|own| own == input))
+    }
+
+    /// The code that was graded. Folders record it only among their options.
+    pub(crate) fn code(&self) -> Code {
+        students_codes().into_iter().rfind(|code| self.asked.contains(code.suffix)).unwrap_or(Code::STUDENT)
     }
 
     /// The notice for a folder whose results cannot be checked.

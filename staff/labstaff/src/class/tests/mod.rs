@@ -7,6 +7,7 @@ mod cases;
 mod corrections;
 mod course;
 mod decisions;
+mod defaults;
 mod feedback;
 mod folders;
 mod matching;

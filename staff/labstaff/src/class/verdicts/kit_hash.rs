@@ -87,10 +87,11 @@ fn is_unused(path: &Path) -> bool {
         || is_junk(&name)
 }
 
-/// The values in a catalogue, except for the policy, which each assignment keeps for itself.
+/// The values in a catalogue, except for the policy and the first lab, which each assignment keeps for itself.
 fn without_policy(catalog: &[u8]) -> Option<Vec<u8>> {
     let mut catalog: toml::Table = labgrading::text::decode(catalog).ok()?.parse().ok()?;
     catalog.remove("policy");
+    catalog.remove("first_lab");
     serde_json::to_vec(&catalog).ok()
 }
 

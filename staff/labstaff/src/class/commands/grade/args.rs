@@ -5,11 +5,13 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 use lab::commands::parse_count;
 use lab::kit::Code;
-use lablauncher::code::{Whose, code};
+use labgrading::Catalog;
+use lablauncher::code::{Whose, code, of_course};
 
-use crate::class::results_folder::plan::{EVERYTHING, Shard};
+use crate::class::results_folder::plan::{EVERYTHING, Plan, Shard};
 use crate::class::verdicts::control::Scope;
 use crate::class::verdicts::sandboxes::Layer;
+use crate::stderr::{folded, say};
 
 /// The text of `cargo lab grade --help`.
 pub(crate) const HELP: &str = "\
@@ -62,10 +64,11 @@ pub(crate) struct GradeArguments {
     /// Regrade everything. Without --secret or --only, this also draws new hidden seeds.
     #[arg(long)]
     pub(crate) fresh: bool,
-    /// Grade labs 3 and 4 on the reference Raft instead of each submission's own.
+    /// Grade labs 3 and 4 on the reference Raft instead of each submission's own. This is the default if the
+    /// catalogue's `first_lab` is 3.
     #[arg(long, value_name = "WHICH")]
     raft: Option<Whose>,
-    /// Grade lab 4 on the reference for labs 2 and 3 instead of each submission's own.
+    /// Grade lab 4 on the reference for labs 2 and 3 instead of each submission's own. This is the default if it is 4.
     #[arg(long, value_name = "WHICH")]
     kv: Option<Whose>,
     /// Write a diagram for up to N failing runs per submission, one for each cause of failure.
@@ -87,11 +90,11 @@ pub(crate) struct GradeArguments {
 
 impl GradeArguments {
     /// The arguments that affect the grades, in command-line syntax.
-    pub(crate) fn describe(&self) -> String {
+    pub(crate) fn describe(&self, code: Code) -> String {
         let mut words = vec![if self.names.is_empty() { EVERYTHING.into() } else { self.names.join(" ") }];
         words.extend(self.seeds.map(|seeds| format!("--seeds {seeds}")));
         words.push(format!("--hidden-seeds {}", self.hidden_seeds));
-        words.extend(self.raft.or(self.kv).map(|_| self.code().suffix.trim().to_owned()));
+        words.extend((code != Code::STUDENT).then(|| code.suffix.trim().to_owned()));
         words.extend(self.disabled_layers().iter().map(|layer| format!("--without {layer}")));
         words.join(" ")
     }
@@ -106,8 +109,23 @@ impl GradeArguments {
         layers.filter_map(Layer::to_possible_value).map(|value| value.get_name().to_owned()).collect()
     }
 
-    /// The code to grade: the whole submission, or only its higher labs on top of the reference.
-    pub(crate) fn code(&self) -> Code {
-        code(false, self.raft, self.kv)
+    /// The code to grade: the whole submission, or only its higher labs on top of the reference. An assignment keeps that
+    /// of its `earlier` plan, because a course may provide a lab after it has been graded.
+    pub(super) fn code(&self, catalog: &Catalog, earlier: Option<&Plan>) -> Code {
+        if self.raft.or(self.kv).is_some() {
+            return code(false, self.raft, self.kv);
+        }
+        let of_course = of_course(catalog, &self.names);
+        let Some(kept) = earlier.map(Plan::code).filter(|kept| *kept != of_course) else { return of_course };
+        let labs = if kept == Code::STUDENT {
+            "on the students' own code".into()
+        } else {
+            format!("with{}", kept.suffix)
+        };
+        say(&folded(&format!(
+            "note: this assignment is still graded {labs}. To follow `first_lab` in the catalogue instead, name a new \
+             folder with --out."
+        )));
+        kept
     }
 }

@@ -56,11 +56,11 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
     let class = Class::open(catalog, kit, arguments, provenance, |left_out| {
         Ok(kit_hash::list(&read_kit(kit, left_out)?))
     })?;
-    let (code, Class { plan, out, .. }) = (arguments.code(), &class);
+    let Class { plan, out, code, .. } = &class;
     let secret = Secret::of(out.path(), arguments.secret.as_deref(), plan.seed_derivation)?;
     let tree = WorkTree::of(kit, &class.left_out)?;
     let mut grader =
-        Grader::new(catalog, kit, tree, class.tests.clone(), code, plan, secret, &arguments.without);
+        Grader::new(catalog, kit, tree, class.tests.clone(), *code, plan, secret, &arguments.without);
     match class.grade(&mut grader)? {
         Some((plan, reports)) => results::print(catalog, out.path(), &reports, &plan, arguments.json),
         None => Ok(()),
@@ -80,6 +80,8 @@ pub(crate) struct Class<'a> {
     catalog: &'a Catalog,
     kit: &'a Kit,
     arguments: &'a GradeArguments,
+    /// Which labs are the students', and which the reference's.
+    code: Code,
     pub(crate) tests: Vec<&'a Test>,
     /// The IDs of the hidden tests among them.
     hidden: BTreeSet<String>,
@@ -104,10 +106,11 @@ impl<'a> Class<'a> {
         provenance: Provenance,
         list_kit: impl FnOnce(&[PathBuf]) -> Result<String, Error>,
     ) -> Result<Class<'a>, Error> {
-        let tests = code::select(catalog, arguments.code(), &arguments.names)?;
         let (folder, out) = discover::places(kit, &arguments.submissions, arguments.out.as_deref())?;
+        let code = arguments.code(catalog, Plan::read(&out)?.as_ref());
+        let tests = code::select(catalog, code, &arguments.names)?;
         let submissions = discover::submissions_in(&folder)?;
-        let mut left_out = discover::left_out(kit, arguments.code(), &folder, &out);
+        let mut left_out = discover::left_out(kit, code, &folder, &out);
         left_out.extend(private_files(kit, arguments));
         let kit_files = list_kit(&left_out)?;
         let names: Vec<String> = submissions.keys().cloned().collect();
@@ -122,11 +125,12 @@ impl<'a> Class<'a> {
             submissions: names,
             secret: arguments.secret.clone(),
             commit: provenance.commit.clone(),
-            asked: arguments.describe(),
+            asked: arguments.describe(code),
             assignment: Some(assignment(
                 catalog,
                 kit,
                 arguments,
+                code,
                 &tests,
                 &bytes_hash(kit_files.as_bytes()),
                 &submissions,
@@ -138,11 +142,12 @@ impl<'a> Class<'a> {
         ownership::check_inputs(&out, &plan, inputs.into_iter().flatten())?;
         let out = start::start(&out, &mut plan, arguments, only.as_deref(), catalog.policy, &kit_files)?;
         let hidden = hidden_tests::among(kit, &tests);
-        let provenance = Provenance { ran_on: ran_on(catalog, arguments.code(), &tests), ..provenance };
+        let provenance = Provenance { ran_on: ran_on(catalog, code, &tests), ..provenance };
         Ok(Class {
             catalog,
             kit,
             arguments,
+            code,
             tests,
             hidden,
             left_out,
@@ -216,7 +221,7 @@ impl<'a> Class<'a> {
         let reports = Vec::from_iter(names.filter_map(|(_, name)| current(name)));
         let requests = control::requests(arguments.control, &self.tests, &reports, |test| grader.seeds(test));
         let control = Control::perform(
-            (self.kit, arguments.code()),
+            (self.kit, self.code),
             (out, plan),
             arguments.fresh,
             requests,
@@ -238,7 +243,7 @@ impl<'a> Class<'a> {
         pace: &mut Eta,
     ) -> Result<(), Error> {
         let Class { catalog, out, plan, .. } = self;
-        let needed = self.arguments.code().needed_modules(catalog, &self.tests);
+        let needed = self.code.needed_modules(catalog, &self.tests);
         let read = Submission::read(self.kit, &self.submissions[name], &needed);
         let input = plan.assignment.as_ref().map(|tests| tests.hash(read.as_ref().ok())).unwrap_or_default();
         let credit = current.plan.decisions.policy.unwrap_or(catalog.policy).credit;
@@ -270,8 +275,7 @@ impl<'a> Class<'a> {
                 let (mut unscored, outcome) =
                     grader.grade(name, &submission, credit).map_err(|error| pace.ended(error, out.path()))?;
                 let compiler = self.provenance.compiler.as_deref();
-                unscored.facts.build_doubts =
-                    BuildDoubt::of(&outcome, &submission, self.arguments.code(), compiler);
+                unscored.facts.build_doubts = BuildDoubt::of(&outcome, &submission, self.code, compiler);
                 (unscored, outcome)
             }
             Err(error) => {
@@ -312,19 +316,15 @@ fn assignment(
     catalog: &Catalog,
     kit: &Kit,
     arguments: &GradeArguments,
+    code: Code,
     tests: &[&Test],
     kit_hash: &str,
     submissions: &Submissions,
 ) -> Assignment {
     let runs: Vec<_> =
         tests.iter().map(|test| (&test.id, test.points, arguments.seeds.unwrap_or(test.seeds))).collect();
-    let settings = serde_json::json!([
-        kit_hash,
-        arguments.disabled_layers(),
-        runs,
-        arguments.hidden_seeds,
-        arguments.code().name
-    ]);
+    let settings =
+        serde_json::json!([kit_hash, arguments.disabled_layers(), runs, arguments.hidden_seeds, code.name]);
     let mut assignment = Assignment {
         folder: arguments.submissions.display().to_string(),
         tests: tests.iter().map(|test| test.id.clone()).collect(),
@@ -332,7 +332,7 @@ fn assignment(
         tests_hash: bytes_hash(settings.to_string().as_bytes()),
         ..Assignment::default()
     };
-    let needed = arguments.code().needed_modules(catalog, tests);
+    let needed = code.needed_modules(catalog, tests);
     let (answers, mut since) = (Answers::default(), Instant::now());
     for (name, places) in submissions {
         let submission = Submission::read(kit, places, &needed).ok();

@@ -7,7 +7,7 @@ use lab::Error;
 use lab::kit::{Code, Kit};
 use lab::os::output::{check_folder, resolved};
 use labgrading::{Catalog, Stage, Test};
-use lablauncher::code::{self, code, students_codes};
+use lablauncher::code::{self, code, of_course};
 
 use super::args::SheetArguments;
 use crate::class::intake::discover::{self, Submissions};
@@ -54,11 +54,8 @@ impl<'a> Students<'a> {
         let plan = if path.is_dir() { Plan::read(path)? } else { None };
         let assignment = plan.as_ref().and_then(|plan| plan.assignment.clone());
         let code = match &plan {
-            // Older folders record the code only among their options.
-            Some(plan) if arguments.raft.is_none() => students_codes()
-                .into_iter()
-                .rfind(|code| plan.asked.contains(code.suffix))
-                .unwrap_or(Code::STUDENT),
+            Some(plan) if arguments.raft.is_none() => plan.code(),
+            None if arguments.raft.is_none() => of_course(catalog, stage.map(String::from).as_slice()),
             _ => code(false, arguments.raft, None),
         };
         let graded: Option<Vec<&Test>> =

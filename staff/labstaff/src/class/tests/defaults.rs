@@ -1,0 +1,43 @@
+//! Tests that under default settings no grade is wrong, lost or leaked.
+
+use std::fs;
+
+use labgrading::{CATALOG_TEXT, Catalog};
+
+use super::corrections::course;
+use super::course::Course;
+use super::decisions::{exported, result};
+
+fn start_at_lab_3(course: &mut Course) {
+    course.catalog = Catalog::read(&format!("first_lab = \"3\"\n{CATALOG_TEXT}")).unwrap();
+}
+
+/// The stages that Ada's result in `folder` has.
+fn stages(course: &Course, folder: &str) -> String {
+    let text = fs::read_to_string(course.path(folder).join("alphaada_101_9001.json")).unwrap();
+    let result: serde_json::Value = text.parse().unwrap();
+    let stages: Vec<&str> =
+        result["stages"].as_array().unwrap().iter().map(|stage| stage["id"].as_str().unwrap()).collect();
+    stages.join(" ")
+}
+
+#[test]
+fn a_provided_lab_earns_nothing_unless_it_is_named() {
+    let mut course = course();
+    start_at_lab_3(&mut course);
+    course.grade("--control none").unwrap();
+    assert_eq!(stages(&course, "out"), "3a 3b");
+    assert!(result(&course, "class")["asked"].as_str().unwrap().ends_with("--raft reference"));
+    course.grade_with(usize::MAX, "2a --control none --out @lab2", &mut || {}).unwrap();
+    assert_eq!(stages(&course, "lab2"), "2a");
+}
+
+#[test]
+fn a_graded_assignment_keeps_its_settings_when_raft_is_handed_out() {
+    let mut course = course();
+    course.grade("--control none").unwrap();
+    let before = exported(&course);
+    start_at_lab_3(&mut course);
+    assert_eq!(course.grade("--control none").unwrap(), 0);
+    assert_eq!(exported(&course), before);
+}
