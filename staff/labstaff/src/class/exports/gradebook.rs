@@ -9,6 +9,7 @@ use lab::Error;
 use super::column::{Column, has_decimal_comma, is_called, is_numeric, is_points_possible, number};
 use super::input::Graded;
 use super::summary::{Summary, Topic};
+use super::upload;
 use crate::class::results_folder::plan::Plan;
 use crate::class::roster::authors::{Author, assign, begins_pairs};
 use crate::class::roster::csv::Table;
@@ -16,7 +17,7 @@ use crate::class::roster::matcher::Roster;
 use crate::class::roster::names::plain;
 use crate::class::roster::rows::others;
 use crate::class::roster::systems::moodle;
-use crate::stderr::folded;
+use crate::stderr::{folded, shortened};
 
 /// What course systems write into a cell that has no grade: Moodle a dash, and Blackboard a status.
 const EMPTY: [&str; 3] = ["", "-", "needs grading"];
@@ -108,6 +109,11 @@ fn fill(
     class: &[Graded],
     summary: &mut Summary,
 ) -> Result<Filled, String> {
+    if table.rows.is_empty() {
+        return Err("it is empty. A shell empties the file after `>` before the command starts, so download the gradebook \
+                    again, and send the output to another file"
+            .into());
+    }
     let mut rows = table.by_line();
     let column = Column::find(&rows, arguments.column.as_deref().unwrap_or_default())?;
     let title = column.title(&rows);
@@ -127,7 +133,9 @@ fn fill(
     let is_accounted_for = |row| row <= last_heading || named.contains(&row);
     summary.extend(Topic::Unused, others("the gradebook", &rows, is_accounted_for));
     let mark = if has_decimal_comma(&rows) { "," } else { "." };
-    let (mut filled, mut students) = (0, BTreeMap::<_, Vec<_>>::new());
+    let mut filled = BTreeSet::new();
+    let mut students = BTreeMap::<_, Vec<_>>::new();
+    let mut penalized = Vec::new();
     for (row, graded) in rows_of(&people, authors, class, summary) {
         let Some(points) = graded.scaled(maximum) else { continue };
         students.entry(graded.name.clone()).or_default().push(people.name(row).into());
@@ -154,13 +162,23 @@ fn fill(
             );
         }
         cells[column.place] = new;
-        filled += 1;
+        filled.insert(row);
+        if graded.has_penalty() {
+            penalized.push(&graded.name);
+        }
+    }
+    if !penalized.is_empty() && rows.iter().any(|row| is_points_possible(row)) {
+        let text = format!(
+            "the points of {} include the kit's penalty. Turn off Canvas's own late policy, or it deducts another",
+            shortened(&penalized)
+        );
+        summary.add(Topic::Late, text);
     }
     let [skipped, replaced, unmatched] =
         [Topic::Skipped, Topic::Replaced, Topic::Unmatched].map(|topic| summary.count(topic));
     summary.totals =
-        format!("{filled} filled, {skipped} skipped, {replaced} replaced, {unmatched} unmatched");
-    table.replace_by_line(rows);
+        format!("{} filled, {skipped} skipped, {replaced} replaced, {unmatched} unmatched", filled.len());
+    table.rows = upload::reduced(&rows, &column, &people, &filled);
     let mut left_out: BTreeSet<String> = class.iter().map(|graded| graded.name.clone()).collect();
     for author in authors {
         left_out.remove(&author.submission);
@@ -276,7 +294,12 @@ Participant 9,Kim Lee,,5
             &mut summary,
         )
         .unwrap();
-        let rows = Table::parse(&filled.table, |cell| is_called(cell, "Raft")).unwrap().rows;
+        let rows_of = |bytes| Table::parse(bytes, |cell| is_called(cell, "Raft")).unwrap().rows;
+        let rows = upload::imported(
+            &rows_of(text.as_bytes()),
+            &rows_of(&filled.table),
+            arguments.column.as_deref().unwrap(),
+        );
         let place = Column::find(&rows, arguments.column.as_deref().unwrap()).unwrap().place;
         let cells: Vec<&str> =
             rows[1..].iter().filter(|row| !is_points_possible(row)).map(|row| &*row[place]).collect();
@@ -292,14 +315,44 @@ Participant 9,Kim Lee,,5
         entered(CANVAS, &column("Raft"), &class(names), "")
     }
 
-    #[test]
-    fn one_column_is_filled_and_all_else_stays() {
-        let authors = authors(&["enagy".into()], &BTreeMap::new());
+    /// The file to upload, if the class is one submission called `name`.
+    fn uploaded(text: &str, title: &str, name: &str) -> String {
+        let authors = authors(&[name.into()], &BTreeMap::new());
         let mut summary = Summary::default();
-        let filled =
-            fill(Table::of(CANVAS).unwrap(), &column("Raft"), &authors, &class(&["enagy"]), &mut summary);
-        assert_eq!(String::from_utf8(filled.unwrap().table).unwrap(), CANVAS.replace(",9,,", ",9,1,"));
+        let arguments = GradebookArguments { out_of: Some(5.0), ..column(title) };
+        let filled = fill(Table::of(text).unwrap(), &arguments, &authors, &class(&[name]), &mut summary);
         assert_eq!(summary.totals, "1 filled, 0 skipped, 0 replaced, 0 unmatched");
+        String::from_utf8(filled.unwrap().table).unwrap()
+    }
+
+    #[test]
+    fn an_upload_has_one_grade_column_the_filled_rows_and_what_its_importer_needs() {
+        assert_eq!(
+            uploaded(CANVAS, "Raft", "enagy"),
+            "Student,ID,SIS User ID,SIS Login ID,Section,Raft (9)\n    Points Possible,,,,,5\n\"Nagy, Eva\",31,0042,enagy,\"A, B\",1\n"
+        );
+        let worksheet = "Identifier,Full name,Status,Grade,Maximum Grade,Last modified (submission),Last modified (grade),Feedback comments\n\
+                         Participant 7,Eva Nagy,Submitted,,5,\"Monday, 4 January 2027, 9:00 AM\",-,Old\nParticipant 9,Kim Lee,,3,5,-,-,\n";
+        assert_eq!(
+            uploaded(worksheet, "Grade", "Eva Nagy_7_assignsubmission_file"),
+            "Identifier,Full name,Grade,Last modified (grade)\nParticipant 7,Eva Nagy,1,-\n"
+        );
+        let moodle = "First name,Last name,Email address,Essay,Raft,Course total,Last downloaded from this course\n\
+                      Eva,Nagy,e@example.edu,7,-,7,1799000000\nKim,Lee,k@example.edu,5,2,7,1799000000\n";
+        assert_eq!(
+            uploaded(moodle, "Raft", "Eva Nagy"),
+            "First name,Last name,Email address,Raft,Last downloaded from this course\nEva,Nagy,e@example.edu,1,1799000000\n"
+        );
+        let blackboard = "Last Name,First Name,Username,Essay [Total Pts: 10 Score] |8,Raft [Total Pts: 5 Score] |9\nNagy,Eva,enagy,7,\nLee,Kim,klee,,\n";
+        assert_eq!(
+            uploaded(blackboard, "Raft", "enagy"),
+            "Last Name,First Name,Username,Raft [Total Pts: 5 Score] |9\nNagy,Eva,enagy,1\n"
+        );
+        let brightspace = "OrgDefinedId,Last Name,First Name,Essay Points Grade,Raft Points Grade,End-of-Line Indicator\n#s1,Nagy,Eva,7,,#\n#s2,Lee,Kim,,,#\n";
+        assert_eq!(
+            uploaded(brightspace, "Raft Points Grade", "Eva Nagy"),
+            "OrgDefinedId,Last Name,First Name,Raft Points Grade,End-of-Line Indicator\n#s1,Nagy,Eva,1,#\n"
+        );
     }
 
     #[test]

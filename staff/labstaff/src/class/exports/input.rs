@@ -86,6 +86,11 @@ impl Graded {
         Some((penalty, i64::from(self.points?) - i64::from(earned - penalty)))
     }
 
+    /// True if late days or attempts have cost it points.
+    pub(super) fn has_penalty(&self) -> bool {
+        self.penalty_and_adjustment().is_some_and(|(penalty, _)| penalty > 0)
+    }
+
     /// The tests that apply to the submission; none if it has no score.
     pub(super) fn judged(&self) -> impl Iterator<Item = &TestResult> {
         self.tests.iter().filter(|test| test.class != Some(Class::NotJudged) && self.score().is_some())

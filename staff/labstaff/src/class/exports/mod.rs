@@ -14,6 +14,7 @@ mod input;
 mod junit;
 mod prairielearn;
 mod summary;
+pub(super) mod upload;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -42,13 +43,13 @@ For one submission (NAME, or the only one in OUT):
 For the whole class, or only for NAME:
   junit         JUnit XML, with one suite per submission
   csv           a table with one row per submission
-  canvas        a gradebook with one column filled in; also called moodle, blackboard or brightspace
+  canvas        one column of a gradebook, filled in; also called moodle, blackboard or brightspace
 
 A submission with its own messages is scored out of fewer points; every format scales it to the full points.
 
 For a gradebook, specify the file and the column. The points are scaled to the column's maximum. A submission is \
 matched by the ID and the name in its file name, or else by a name that is exact and unique. If there is any \
-doubt, its cell is left unchanged:
+doubt, its row is left out, and so are all other assignments:
   cargo lab export canvas OUT --gradebook in.csv --column \"Lab 2\" >out.csv
 
 With --feedback, each student's feedback is also written to a zip archive, under the name of their submission in the \

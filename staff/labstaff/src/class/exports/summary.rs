@@ -92,7 +92,7 @@ impl Summary {
     /// Notes that the course system calls a submission late.
     pub(super) fn mark_late(&mut self, name: &str) {
         if self.known_lateness.insert(name.into()) {
-            let advice = "pass them to `cargo lab collect --metadata FILE`";
+            let advice = "pass them to `cargo lab collect --metadata FILE`, unless the course system deducts its own penalty";
             self.add(Topic::Late, format!("{name} is marked late, but has no late days; {advice}"));
         }
     }

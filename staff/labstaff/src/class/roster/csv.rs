@@ -77,11 +77,6 @@ impl Table {
         padded
     }
 
-    /// Replaces the rows with an edited result of [`Table::by_line`].
-    pub(crate) fn replace_by_line(&mut self, padded: Vec<Vec<String>>) {
-        self.rows = padded.into_iter().filter(|row| !row.is_empty()).collect();
-    }
-
     /// Serializes the table in its original dialect.
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
         let text = written(&self.rows, self.separator, self.line_end);

@@ -131,11 +131,12 @@ impl Course {
         Ok((String::from_utf8(output).unwrap(), summary.replace("\n  ", " ")))
     }
 
-    /// Fills in the gradebook's last column, `Grade`. Returns the students' cells, and the summary.
+    /// Fills in the gradebook's last column, `Grade`. Returns the students' cells after the upload, and the summary.
     pub(super) fn fill(&self, options: &str) -> Result<(Vec<String>, String), Error> {
         let (text, summary) =
             self.export("canvas", &format!("--gradebook @gradebook.csv --column Grade {options}"))?;
-        let rows = Table::of(text).unwrap().rows;
+        let gradebook = Table::read(&self.path("gradebook.csv"), |title| title == "Grade")?;
+        let rows = exports::upload::imported(&gradebook.rows, &Table::of(text).unwrap().rows, "Grade");
         let students = rows[1..].iter().filter(|row| row[0] != "Points Possible");
         Ok((students.map(|row| row.last().unwrap().clone()).collect(), summary))
     }

@@ -4,7 +4,8 @@ use std::fs;
 
 use labgrading::{CATALOG_TEXT, Catalog};
 
-use super::corrections::course;
+use super::cases::assert_refused;
+use super::corrections::{TESTS, course};
 use super::course::Course;
 use super::decisions::{exported, result};
 
@@ -40,4 +41,22 @@ fn a_graded_assignment_keeps_its_settings_when_raft_is_handed_out() {
     start_at_lab_3(&mut course);
     assert_eq!(course.grade("--control none").unwrap(), 0);
     assert_eq!(exported(&course), before);
+}
+
+#[test]
+fn a_penalty_comes_with_a_warning_about_the_late_policy_of_canvas() {
+    let course = course();
+    course.write("gradebook.csv", "Student,ID,Grade\nPoints Possible,,7\n\"Alpha, Ada\",101,\n");
+    course.grade(TESTS).unwrap();
+    assert!(!course.fill("").unwrap().1.contains("late policy"));
+    course.collect(Some("name,days_late\nAda Alpha,2\n")).unwrap();
+    assert!(course.fill("").unwrap().1.contains("Turn off Canvas's own late policy"));
+}
+
+#[test]
+fn a_gradebook_that_the_shell_has_emptied_is_explained() {
+    let course = course();
+    course.grade(TESTS).unwrap();
+    course.write("gradebook.csv", "");
+    assert_refused(course.fill(""), "it is empty");
 }

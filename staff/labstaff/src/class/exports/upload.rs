@@ -1,0 +1,73 @@
+//! Reduces a filled gradebook to what its upload must have.
+//!
+//! An importer takes every cell that differs from today's grade as a change, even an empty one. Any other assignment's
+//! column, and any row that was not filled, would therefore undo what has been entered since the download.
+
+use std::collections::BTreeSet;
+
+use super::column::{Column, is_points_possible};
+use crate::class::roster::matcher::Roster;
+use crate::class::roster::names::letters;
+
+/// The titles of the columns that an importer needs besides those that identify students, in lower case and without
+/// punctuation. Blackboard needs none.
+const REQUIRED: [&str; 7] = [
+    // Canvas finds the first assignment by these: `header?` in `lib/gradebook_importer.rb`.
+    "rootaccount",
+    "section",
+    // Moodle's worksheet is rejected without it: `init` in `mod/assign/feedback/offline/importgradeslib.php`.
+    "lastmodifiedgrade",
+    "zuletztgeändertbewertung",
+    // By this, Moodle's gradebook detects a grade that is newer than the file: `grade/import/csv/classes/load_data.php`.
+    "lastdownloadedfromthiscourse",
+    "zuletztausdiesemkursgeladen",
+    // Brightspace: "Importing grades" in its documentation.
+    "endoflineindicator",
+];
+
+/// The titles, Canvas's maximums and the `filled` rows, with only the `column` and those that the importer needs.
+pub(super) fn reduced(
+    rows: &[Vec<String>],
+    column: &Column,
+    people: &Roster,
+    filled: &BTreeSet<usize>,
+) -> Vec<Vec<String>> {
+    let titles = &rows[column.heading];
+    let is_kept = |&place: &usize| {
+        place == column.place
+            || people.uses_column(place)
+            || REQUIRED.contains(&letters(&titles[place]).as_str())
+    };
+    let places: Vec<usize> = (0..titles.len()).filter(is_kept).collect();
+    let mut reduced = Vec::new();
+    for (row, cells) in rows.iter().enumerate().skip(column.heading) {
+        if row == column.heading || is_points_possible(cells) || filled.contains(&row) {
+            reduced.push(places.iter().map(|&place| cells.get(place).cloned().unwrap_or_default()).collect());
+        }
+    }
+    reduced
+}
+
+/// The `gradebook` after a course system has imported the `upload`, which has some of its rows and columns.
+#[cfg(test)]
+pub(crate) fn imported(gradebook: &[Vec<String>], upload: &[Vec<String>], title: &str) -> Vec<Vec<String>> {
+    let column = Column::find(gradebook, title).unwrap();
+    let titles = &gradebook[column.heading];
+    let places: Vec<usize> =
+        upload[0].iter().map(|title| titles.iter().position(|own| own == title).unwrap()).collect();
+    let mut gradebook = gradebook.to_vec();
+    for cells in &upload[1..] {
+        let is_named = |row: &&mut Vec<String>| {
+            places
+                .iter()
+                .zip(cells)
+                .all(|(&place, cell)| place == column.place || row.get(place).map_or("", |own| own) == cell)
+        };
+        let row = gradebook.iter_mut().find(is_named).expect("the upload has only rows of the gradebook");
+        row.resize(row.len().max(titles.len()), String::new());
+        for (&place, cell) in places.iter().zip(cells) {
+            row[place].clone_from(cell);
+        }
+    }
+    gradebook
+}
