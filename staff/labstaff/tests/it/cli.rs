@@ -59,7 +59,10 @@ fn what_is_no_folder_of_submissions_is_refused() {
     let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let class = folder.path().join("class");
     let refused = |class: &Path, more: &[&str]| {
-        let output = lab(&[&["grade", path(class)], more].concat());
+        let out = folder.path().join("out");
+        let default = ["--out", path(&out)];
+        let output =
+            lab(&[&["grade", path(class)][..], if more.is_empty() { &default[..] } else { more }].concat());
         let real = folder.path().canonicalize().expect("it exists");
         refusal(&output)
             .replace(path(&real), "TEMP")
@@ -71,6 +74,7 @@ fn what_is_no_folder_of_submissions_is_refused() {
     assert_snapshot!(refused(&class, &[]));
     hand_in(&class, "grades", &[("raft.rs", "")]);
     assert_snapshot!(refused(&class, &[]));
+    assert!(refused(&class, &["2a"]).contains("--out <FOLDER>"));
     assert_snapshot!(refused(&class, &["--out", path(&class.join("results/new"))]));
     assert_snapshot!(refused(&class.join("grades"), &[]));
     assert_snapshot!(refused(&class.join("grades/raft.rs"), &[]));

@@ -28,7 +28,7 @@ const LEFT_OUT: [&str; 6] =
 const NAME_MAX: usize = 200;
 
 /// Returns the submissions folder, which must not be written to, and the results folder.
-pub(crate) fn places(kit: &Kit, submissions: &Path, out: Option<&Path>) -> Result<(PathBuf, PathBuf), Error> {
+pub(crate) fn places(kit: &Kit, submissions: &Path, out: &Path) -> Result<(PathBuf, PathBuf), Error> {
     let given = submissions.display();
     let usage = |why: String| Err(Error::Usage(why));
     let folder = match submissions.canonicalize() {
@@ -51,15 +51,20 @@ pub(crate) fn places(kit: &Kit, submissions: &Path, out: Option<&Path>) -> Resul
              elsewhere"
         ));
     }
-    let out = out.map_or_else(|| kit.target().join("lab").join("grades"), Path::to_owned);
-    check_folder(&out)?;
-    if resolved(&out)?.starts_with(&folder) {
+    check_folder(out)?;
+    if resolved(out)?.starts_with(&folder) {
         return usage(format!(
             "the results cannot be written to '{}': it is inside the folder of submissions",
             out.display()
         ));
     }
-    Ok((folder, out))
+    if resolved(out)?.starts_with(resolved(kit.target())?) && !out.join(format!("{PLAN}.json")).exists() {
+        return usage(format!(
+            "the results cannot be written to '{}': it is inside cargo's\ntarget folder, which `cargo clean` deletes",
+            out.display()
+        ));
+    }
+    Ok((folder, out.into()))
 }
 
 /// The folders and files of each submission, by its name.

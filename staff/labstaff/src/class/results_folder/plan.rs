@@ -131,20 +131,13 @@ impl Plan {
         )
     }
 
-    /// True if both plans run the same tests, on whichever seeds.
-    pub(crate) fn has_tests_of(&self, other: &Plan) -> bool {
-        match self.assignment.as_ref().zip(other.assignment.as_ref()) {
-            Some((own, other)) => own.tests == other.tests,
-            None => self.asked.split(" --").next() == other.asked.split(" --").next(),
-        }
-    }
-
-    /// True if both plans grade the same stages, even if a test was added or dropped.
-    pub(crate) fn has_stages_of(&self, other: &Plan) -> bool {
-        match (self.stages(), other.stages()) {
-            (Some(own), Some(others)) => own == others,
-            _ => self.has_tests_of(other),
-        }
+    /// True if it repeats the assignment of the `earlier` plan, which has `graded` these tests. The catalogue may have added
+    /// or dropped a test since.
+    pub(crate) fn replaces(&self, graded: &[String], earlier: &Plan) -> bool {
+        let stages = graded.iter().map(|id| stage_of(id).into()).collect();
+        let has_same_tests = self.assignment.as_ref().is_some_and(|own| own.tests == graded);
+        let names_tests = |plan: &Plan| plan.asked.contains("::");
+        has_same_tests || (self.stages() == Some(stages) && !names_tests(self) && !names_tests(earlier))
     }
 
     pub(crate) fn stages(&self) -> Option<BTreeSet<String>> {

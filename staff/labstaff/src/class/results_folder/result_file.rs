@@ -77,7 +77,7 @@ impl ResultFile {
 }
 
 /// The names of the files in the folder `out` that may be results, without their extension.
-pub(super) fn names(out: &Path) -> Vec<String> {
+pub(crate) fn names(out: &Path) -> Vec<String> {
     let files = entries(out).unwrap_or_default();
     files.iter().filter_map(|file| Some(file_name(file).strip_suffix(".json")?.to_owned())).collect()
 }

@@ -179,7 +179,7 @@ pub(crate) fn warnings(out: &Path, plan: &Plan, reports: &[Report]) -> Vec<Strin
             plan.weights().describe()
         )));
     }
-    warnings.extend(unstarted::warning(plan, out, reports));
+    warnings.extend(unstarted::warning(plan, reports));
     warnings.extend(unstarted::provided(plan));
     warnings.extend(Control::of_class(out, plan).warnings(out, reports));
     warnings

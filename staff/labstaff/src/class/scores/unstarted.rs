@@ -14,7 +14,7 @@ use crate::class::verdicts::outcome::Status;
 use crate::stderr::folded;
 
 /// The warning, with the command that leaves those stages out; `None` if there are none, or if stages were named.
-pub(crate) fn warning(plan: &Plan, out: &Path, reports: &[Report]) -> Option<String> {
+pub(crate) fn warning(plan: &Plan, reports: &[Report]) -> Option<String> {
     let options = plan.asked.strip_prefix(EVERYTHING)?;
     let graded: Vec<&Report> =
         reports.iter().filter(|report| report.facts.status == Status::Graded).collect();
@@ -31,7 +31,7 @@ pub(crate) fn warning(plan: &Plan, out: &Path, reports: &[Report]) -> Option<Str
     let names: BTreeSet<String> = unstarted.iter().map(name).collect();
     names.first()?;
     let text = folded(&format!(
-        "warning: most of the class has not started {}, but all required stages count. Name the stages that are due:",
+        "warning: most of the class has not started {}, but all required stages count. Grade the stages that are due into a new folder:",
         Vec::from_iter(names).join(", ")
     ));
     let folder =
@@ -39,7 +39,7 @@ pub(crate) fn warning(plan: &Plan, out: &Path, reports: &[Report]) -> Option<Str
     let due: Vec<&str> = started.into_iter().filter(|stage| !is_provided(plan, stage)).collect();
     let stages = if due.is_empty() { "STAGES".into() } else { due.join(" ") };
     let late = if plan.decisions.late.is_empty() { "" } else { " --metadata FILE" };
-    Some(format!("{text}\n    cargo lab grade {folder} {stages} --out {}{options}{late}", quoted(out)))
+    Some(format!("{text}\n    cargo lab grade {folder} {stages} --out NEW{options}{late}"))
 }
 
 /// A warning if most of the class gets points for a lab whose files are the reference's.

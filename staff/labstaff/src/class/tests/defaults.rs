@@ -5,9 +5,10 @@ use std::fs;
 use labgrading::{CATALOG_TEXT, Catalog};
 
 use super::cases::assert_refused;
-use super::corrections::{TESTS, course};
+use super::corrections::{TESTS, course, files};
 use super::course::Course;
 use super::decisions::{exported, result};
+use super::samples::kit;
 
 fn start_at_lab_3(course: &mut Course) {
     course.catalog = Catalog::read(&format!("first_lab = \"3\"\n{CATALOG_TEXT}")).unwrap();
@@ -59,4 +60,23 @@ fn a_gradebook_that_the_shell_has_emptied_is_explained() {
     course.grade(TESTS).unwrap();
     course.write("gradebook.csv", "");
     assert_refused(course.fill(""), "it is empty");
+}
+
+#[test]
+fn other_tests_never_replace_results() {
+    let course = course();
+    course.grade("2a::vote_table").unwrap();
+    let before = files(&course);
+    for other in ["2a::re_election", "2a", "2b --fresh", ""] {
+        assert_refused(course.grade(other), "has the results of other tests");
+    }
+    assert_eq!(files(&course), before);
+}
+
+#[test]
+fn results_are_not_put_where_cargo_clean_deletes_them() {
+    let out = kit().target().join("results-of-a-test");
+    let course = course();
+    let places = crate::class::intake::discover::places(&kit(), &course.path("class"), &out);
+    assert_refused(places, "`cargo clean` deletes");
 }

@@ -77,9 +77,9 @@ pub(crate) struct GradeArguments {
     /// The tests that the reference runs as a control, on all graded seeds: those that a submission has failed, all, or none.
     #[arg(long, value_name = "TESTS", default_value = "failed")]
     pub(crate) control: Scope,
-    /// The folder for the results, instead of `lab/grades` in cargo's target folder.
+    /// The folder for the results. Each assignment needs its own.
     #[arg(long, value_name = "FOLDER")]
-    pub(crate) out: Option<PathBuf>,
+    pub(crate) out: PathBuf,
     /// Disable a layer of protection, to see what the others catch.
     #[arg(long, value_name = "LAYER", value_delimiter = ',')]
     pub(crate) without: Vec<Layer>,

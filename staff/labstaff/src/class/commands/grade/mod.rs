@@ -106,7 +106,7 @@ impl<'a> Class<'a> {
         provenance: Provenance,
         list_kit: impl FnOnce(&[PathBuf]) -> Result<String, Error>,
     ) -> Result<Class<'a>, Error> {
-        let (folder, out) = discover::places(kit, &arguments.submissions, arguments.out.as_deref())?;
+        let (folder, out) = discover::places(kit, &arguments.submissions, &arguments.out)?;
         let code = arguments.code(catalog, Plan::read(&out)?.as_ref());
         let tests = code::select(catalog, code, &arguments.names)?;
         let submissions = discover::submissions_in(&folder)?;

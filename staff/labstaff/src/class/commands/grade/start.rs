@@ -14,7 +14,7 @@ use crate::class::decisions::policy_note;
 use crate::class::results_folder::decisions_file::{self, Record};
 use crate::class::results_folder::lock::Lock;
 use crate::class::results_folder::plan::{Former, Plan};
-use crate::class::results_folder::result_file::ResultFile;
+use crate::class::results_folder::result_file::{self, ResultFile};
 use crate::class::results_folder::summary_file::{self, Summarized};
 use crate::class::results_folder::{changes, ownership, results, shard_tables};
 use crate::class::scores::scoring::Scoring;
@@ -44,7 +44,7 @@ pub(super) fn start(
         }
         decisions_file::read_released_credit(out, record.as_ref(), earlier);
         decisions_file::convert_released(out, earlier);
-        check_reuse(earlier, plan, arguments)?;
+        check_reuse(out, earlier, plan, arguments)?;
         let changed = changed_kit_files(out, earlier, kit_files);
         if let (Some(changed), None) = (&changed, only) {
             say(&folded(&format!("the kit has changed, so every submission is graded again. {changed}")));
@@ -145,7 +145,7 @@ fn former_grades(out: &Path, summarized: &Summarized, earlier: &Plan, plan: &Pla
 }
 
 /// Checks that `plan` may replace the `earlier` one in a results folder.
-fn check_reuse(earlier: &Plan, plan: &Plan, arguments: &GradeArguments) -> Result<(), Error> {
+fn check_reuse(out: &Path, earlier: &Plan, plan: &Plan, arguments: &GradeArguments) -> Result<(), Error> {
     let (before, asked) = (&earlier.asked, &plan.asked);
     let refuse = |why: String| Err(Error::Usage(folded(&why)));
     let has_changed = !before.is_empty() && before != asked;
@@ -154,21 +154,28 @@ fn check_reuse(earlier: &Plan, plan: &Plan, arguments: &GradeArguments) -> Resul
             "--only must use the same tests and options as the other submissions: `{before}`"
         ));
     }
-    if !earlier.has_tests_of(plan) && !earlier.decisions.late.is_empty() && arguments.metadata.is_none() {
+    if let Some(graded) = graded_tests(out, earlier)
+        && !plan.replaces(&graded, earlier)
+    {
+        let before = if before.is_empty() { shortened(&graded) } else { before.clone() };
         return refuse(format!(
-            "the results folder has late days for other tests:\n  {before}\nFor another assignment, name a new folder \
-             with --out.\nTo replace these results, pass --metadata again."
-        ));
-    }
-    if !earlier.has_stages_of(plan) && earlier.decisions.has_corrections() {
-        return refuse(format!(
-            "the results folder has weights or adjustments for other stages:\n  {before}\nName a new folder with --out."
+            "the results folder has the results of other tests:\n  {before}\nName a new folder with --out. Nothing was changed."
         ));
     }
     if has_changed && !arguments.fresh {
         say(&folded(&format!("the results in this folder were for `{before}`; this run is for `{asked}`")));
     }
     Ok(())
+}
+
+/// The IDs of the tests for which the folder has results or decisions; `None` if it has nothing to lose.
+fn graded_tests(out: &Path, earlier: &Plan) -> Option<Vec<String>> {
+    let result = result_file::names(out).into_iter().find_map(|name| results::read(out, &name));
+    match &earlier.assignment {
+        Some(_) if result.is_none() && earlier.decisions.late.is_empty() => None,
+        Some(assignment) => Some(assignment.tests.clone()),
+        None => Some(result?.tests.into_iter().map(|test| test.id).collect()),
+    }
 }
 
 /// Names the files in which the kit differs from that of the `earlier` plan, if those were recorded.
