@@ -102,10 +102,7 @@ pub(crate) fn no_results(arguments: &CollectArguments) -> Error {
 /// Records the new decisions, and writes the summary. Nothing is written unless every grade can be computed.
 pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result<(Plan, Vec<Report>), Error> {
     let CollectArguments { out, metadata, weights, adjustments, .. } = arguments;
-    let lock = Lock::for_writing(out)?;
-    if !lock.is_held() {
-        say("warning: this folder cannot be locked, so run no other command on it now");
-    }
+    let _lock = Lock::for_writing(out)?;
     let mut stored = Plan::read(out)?.ok_or_else(|| no_results(arguments))?;
     if let Some(note) = decisions_file::apply(out, &mut stored)?
         && metadata.is_none()
@@ -113,7 +110,6 @@ pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result
         say(&note);
     }
     decisions_file::convert_released(out, &mut stored);
-    let settled = conflicts::check(out, &stored, &arguments.settings())?;
     if metadata.is_none() {
         shard_tables::check(out, &stored)?;
     }
@@ -121,6 +117,9 @@ pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result
     let (unscored, policies): (Vec<Unscored>, Vec<_>) = read.into_iter().unzip();
     ownership::check_inputs(out, &stored, metadata.iter().chain(adjustments).map(PathBuf::as_path))?;
     let mut plan = decide(catalog, &stored, arguments, &unscored)?;
+    conflicts::check_not_overtaken(out, &plan)?;
+    let settled = conflicts::check(out, &plan, &arguments.settings())?;
+    plan.copies.extend(settled);
     let reports = grade_all(&plan, &unscored)?;
     let authors = plan.authors();
     let summarized = summary_file::read(out).unwrap_or_default();
@@ -149,7 +148,7 @@ pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result
     }
     let kit = Kit::find().ok();
     let book = Book::open(catalog, kit.as_ref().map(Kit::root));
-    results::conclude(&ownership::open(out)?, &mut plan, &summarized, &book, &reports, &settled)?;
+    results::conclude(&ownership::open(out)?, &mut plan, &summarized, &book, &reports)?;
     if !weights.is_empty() {
         // The new tables apply to both sides of the comparison, so that it shows only the effect of the weights.
         let mut unweighted = plan.clone();

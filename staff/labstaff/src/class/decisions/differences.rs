@@ -11,40 +11,46 @@ type Lines = BTreeMap<Vec<String>, String>;
 
 pub(crate) struct Difference {
     pub(crate) setting: Setting,
+    /// The lines that the other has added.
     pub(crate) only_other: Vec<String>,
+    /// The lines that it has removed.
     pub(crate) only_current: Vec<String>,
 }
 
-/// The settings that `other` has changed since the common `base`, and that `current` has otherwise.
+/// The changes that `other` has made since the common `base`, and that `current` lacks. If the base is unknown, every
+/// difference counts.
 pub(crate) fn differences(
     current: &Decisions,
     other: &Decisions,
     base: Option<&Decisions>,
     authors: &[Author],
 ) -> Vec<Difference> {
+    let base = settings(base.unwrap_or(current), authors);
     let current = settings(current, authors);
     let other = settings(other, authors);
-    let base = base.map(|base| settings(base, authors));
     let none = Lines::new();
     let mut differences = Vec::new();
     for setting in current.keys().chain(other.keys()).collect::<BTreeSet<_>>() {
         let ours = current.get(setting).unwrap_or(&none);
         let theirs = other.get(setting).unwrap_or(&none);
-        let is_unchanged =
-            base.as_ref().is_some_and(|base| base.get(setting).unwrap_or(&none).keys().eq(theirs.keys()));
-        if !is_unchanged && !ours.keys().eq(theirs.keys()) {
-            differences.push(Difference {
-                setting: setting.clone(),
-                only_other: only_in(theirs, ours),
-                only_current: only_in(ours, theirs),
-            });
+        let common = base.get(setting).unwrap_or(&none);
+        let mut difference =
+            Difference { setting: setting.clone(), only_other: Vec::new(), only_current: Vec::new() };
+        for (meaning, line) in theirs {
+            if !common.contains_key(meaning) && !ours.contains_key(meaning) {
+                difference.only_other.push(line.clone());
+            }
+        }
+        for (meaning, line) in ours {
+            if common.contains_key(meaning) && !theirs.contains_key(meaning) {
+                difference.only_current.push(line.clone());
+            }
+        }
+        if !difference.only_other.is_empty() || !difference.only_current.is_empty() {
+            differences.push(difference);
         }
     }
     differences
-}
-
-fn only_in(lines: &Lines, others: &Lines) -> Vec<String> {
-    lines.iter().filter(|(meaning, _)| !others.contains_key(*meaning)).map(|(_, line)| line.clone()).collect()
 }
 
 fn settings(decisions: &Decisions, authors: &[Author]) -> BTreeMap<Setting, Lines> {

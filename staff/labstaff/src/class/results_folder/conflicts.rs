@@ -1,6 +1,7 @@
-//! Finds the decisions that were lost when another results folder was copied over this one.
+//! Finds the decisions that were lost when another results folder was copied over this one, or when two commands ran at
+//! once on a drive without locks.
 //!
-//! That replaces `class-decisions.json`, but only adds to the folder of its copies. So a copy that it does not list is from
+//! Either replaces `class-decisions.json`, but only adds to the folder of its copies. So a copy that it does not list is from
 //! another history.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,11 +18,22 @@ use crate::class::decisions::setting::Setting;
 use crate::folder::{entries, file_name};
 use crate::stderr::{folded, near};
 
-/// Checks that no unlisted copy in `out` has a decision that `plan` lacks, unless the command has `decided` it anew. Returns
-/// the names of the unlisted copies.
+/// Checks that no other command has recorded decisions in `out` since those of `plan` were read.
+pub(crate) fn check_not_overtaken(out: &Path, plan: &Plan) -> Result<(), Error> {
+    if Record::read(out)?.is_none_or(|record| record.copies == plan.copies) {
+        return Ok(());
+    }
+    let text = "another command has changed this results folder meanwhile, because its drive has no locks. Nothing was \
+                written. Repeat this command.";
+    Err(Error::Usage(folded(text)))
+}
+
+/// Checks that no unlisted copy in `out` has a decision that `plan` lacks. A weight or a policy that the command has
+/// `decided` settles any conflict, but a table says nothing about the rows that it omits. Returns the names of the unlisted
+/// copies.
 pub(crate) fn check(out: &Path, plan: &Plan, decided: &[Setting]) -> Result<Vec<String>, Error> {
     let folder = out.join(DECISIONS);
-    let listed: BTreeSet<String> = Record::read(out)?.into_iter().flat_map(|record| record.copies).collect();
+    let listed: BTreeSet<&String> = plan.copies.iter().collect();
     let mut unlisted = BTreeMap::new();
     for file in entries(&folder).unwrap_or_default() {
         let name = file_name(&file);
@@ -37,19 +49,20 @@ pub(crate) fn check(out: &Path, plan: &Plan, decided: &[Setting]) -> Result<Vec<
     let mut settings = BTreeSet::new();
     let mut files = BTreeSet::new();
     for (name, copy) in unlisted.iter().filter(|(name, _)| !superseded.contains(name)) {
-        let base = match copy.copies.iter().rfind(|name| listed.contains(*name)) {
+        let base = match copy.copies.iter().rfind(|name| listed.contains(name)) {
             Some(common) => Record::read_file(&folder.join(common)).ok().flatten().map(|base| base.decisions),
             None => Some(Decisions::default()),
         };
         for difference in differences(&plan.decisions, &copy.decisions, base.as_ref(), &authors) {
-            if decided.contains(&difference.setting) {
+            let is_table = matches!(difference.setting, Setting::LateDays | Setting::Adjustments);
+            if decided.contains(&difference.setting) && !is_table {
                 continue;
             }
             for line in difference.only_other {
                 lines += &format!("\nonly in a copy: {line}");
             }
             for line in difference.only_current {
-                lines += &format!("\nonly in {DECISIONS}.json: {line}");
+                lines += &format!("\nremoved in a copy: {line}");
             }
             settings.insert(difference.setting);
             files.extend(copy.copies.iter().chain([name]).filter(|name| unlisted.contains_key(*name)));
@@ -64,11 +77,11 @@ pub(crate) fn check(out: &Path, plan: &Plan, decided: &[Setting]) -> Result<Vec<
     let files: String =
         files.iter().map(|name| format!("\n    {}", near(&folder.join(name)).display())).collect();
     let text = format!(
-        "{DECISIONS}.json has lost decisions, as after copying another results folder over this one:{lines}\nTo settle \
-         this, pass what should count:"
+        "{DECISIONS}.json has lost decisions, as after copying another results folder over this one, or running two \
+         commands at once:{lines}\nTo keep them, make these changes in your tables too, and pass what should count:"
     );
     Err(Error::Usage(format!(
-        "{}\n    cargo lab collect {} {}\n  To keep {DECISIONS}.json as it is instead, delete:{files}",
+        "{}\n    cargo lab collect {} {}\n  To drop them instead, delete:{files}",
         folded(&text),
         quoted(near(out)),
         options.join(" ")

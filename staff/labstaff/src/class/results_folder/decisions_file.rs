@@ -64,15 +64,13 @@ impl Record {
         ))))
     }
 
-    /// Records the decisions of `plan`. They also supersede the `settled` copies.
-    pub(crate) fn write(out: &Folder, plan: &Plan, settled: &[String]) -> Result<(), Error> {
-        let mut copies = Record::read(out.path())?.map(|earlier| earlier.copies).unwrap_or_default();
-        copies.extend_from_slice(settled);
+    /// Records the decisions of `plan`, and adds their copy to its list.
+    pub(crate) fn write(out: &Folder, plan: &mut Plan) -> Result<(), Error> {
         let mut record = Record {
             schema: SCHEMA.into(),
             stages: plan.stages(),
             decisions: plan.decisions.clone(),
-            copies,
+            copies: plan.copies.clone(),
         };
         let last = record.copies.last().map(|name| out.path().join(DECISIONS).join(name));
         let is_changed = last.and_then(|file| fs::read_to_string(file).ok()) != Some(record.text());
@@ -86,6 +84,7 @@ impl Record {
         if is_changed {
             out.write(&format!("{DECISIONS}/{name}"), record.text())?;
         }
+        plan.copies = record.copies;
         Ok(())
     }
 
@@ -122,6 +121,7 @@ impl Record {
         let decisions = self.over(plan);
         let is_overridden = !plan.decisions.late.is_empty() && plan.decisions.late != decisions.late;
         plan.decisions = decisions;
+        plan.copies.clone_from(&self.copies);
         Ok(is_overridden.then(|| override_note(&quoted(near(out)))))
     }
 }

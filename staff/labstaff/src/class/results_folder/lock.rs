@@ -10,8 +10,11 @@ const FILE: &str = ".raftlab-lock";
 
 const WAITING: &str = "waiting for another command on this results folder";
 
-/// Dropping it releases the lock. So does the end of the process.
-pub(crate) struct Lock(Option<File>);
+/// Dropping it releases the lock. So does the end of the process. On a drive without locks it holds nothing, and
+/// `conflicts.rs` finds the decisions of commands that have overlapped.
+pub(crate) struct Lock {
+    _file: Option<File>,
+}
 
 impl Lock {
     /// Waits until no other command reads or writes the folder `out`, which is created if necessary.
@@ -28,17 +31,12 @@ impl Lock {
     pub(crate) fn for_reading(out: &Path) -> Result<Lock, Error> {
         match File::open(out.join(FILE)) {
             Ok(file) => Lock::take(file, File::try_lock_shared),
-            Err(_) => Ok(Lock(None)),
+            Err(_) => Ok(Lock { _file: None }),
         }
     }
 
     fn take(file: File, try_lock: fn(&File) -> Result<(), TryLockError>) -> Result<Lock, Error> {
         let is_held = wait_for_lock(|| try_lock(&file), WAITING)?;
-        Ok(Lock(is_held.then_some(file)))
-    }
-
-    /// False if the file system has no locks.
-    pub(crate) fn is_held(&self) -> bool {
-        self.0.is_some()
+        Ok(Lock { _file: is_held.then_some(file) })
     }
 }

@@ -52,6 +52,10 @@ pub(crate) struct Plan {
     /// In the file, these are only defaults. `records::apply` replaces them with the folder's decisions.
     #[serde(flatten)]
     pub(crate) decisions: Decisions,
+    /// The copies of `class-decisions.json` that these decisions supersede. They are read together with the decisions, so
+    /// that a copy which another command adds meanwhile stays unlisted, even on a drive without locks.
+    #[serde(skip)]
+    pub(crate) copies: Vec<String>,
     /// The authors that the course system's metadata files name. An export needs them.
     #[serde(default, skip_serializing_if = "Submitters::is_empty")]
     pub(crate) submitters: Submitters,

@@ -109,12 +109,11 @@ pub(crate) fn conclude(
     summarized: &Summarized,
     book: &Book<'_>,
     reports: &[Report],
-    settled: &[String],
 ) -> Result<(), Error> {
     changes::compare(summarized, plan, reports);
     prepare(out, false)?;
     plan.remember_students();
-    Record::write(out, plan, settled)?;
+    Record::write(out, plan)?;
     plan.write(out)?;
     shard_tables::remove(out)?;
     let control = Control::of_class(out.path(), plan);

@@ -46,6 +46,18 @@ fn copying_a_colleagues_results_back_erases_no_appeal() {
 }
 
 #[test]
+fn a_table_settles_a_conflict_only_if_it_has_the_rows_of_both() {
+    let course = with_copy();
+    grades(&course, "--adjustments @appeals.csv");
+    course.write("theirs.csv", "name,adjustment,reason\nAda Alpha,1,Regrade\n");
+    course.collect_in("B", "--adjustments @theirs.csv").unwrap();
+    course.copy_results(&course.path("B"));
+    assert_refused(course.collect_with("--adjustments @theirs.csv"), "Bo Beta,3,Appeal");
+    course.write("both.csv", "name,adjustment,reason\nAda Alpha,1,Regrade\nBo Beta,3,Appeal\n");
+    assert_eq!(grades(&course, "--adjustments @both.csv"), ["5/7", "7/7"]);
+}
+
+#[test]
 fn deleting_the_named_copies_keeps_the_copied_decisions() {
     let course = with_copy();
     grades(&course, "--adjustments @appeals.csv");
@@ -68,7 +80,7 @@ fn an_appeal_that_was_withdrawn_does_not_return_with_a_copy() {
     course.write("none.csv", "name,adjustment,reason\n");
     grades(&course, "--adjustments @none.csv");
     course.copy_results(&course.path("B"));
-    assert_refused(course.export("csv", ""), "only in class-decisions.json: line 2 of the adjustments");
+    assert_refused(course.export("csv", ""), "removed in a copy: line 2 of the adjustments");
 }
 
 #[test]

@@ -204,7 +204,6 @@ impl<'a> Class<'a> {
             &summarized,
             &Book::open(self.catalog, Some(self.kit.root())),
             &reports,
-            &[],
         )?;
         Ok(Some((plan, reports)))
     }

@@ -101,7 +101,7 @@ pub(super) fn start(
     }
     results::prepare(&out, arguments.fresh && only.is_none() && arguments.secret.is_none())?;
     if decides {
-        Record::write(&out, &decided, &[])?;
+        Record::write(&out, &mut decided)?;
     }
     plan.write(&out)?;
     if let Some(assignment) = &plan.assignment {

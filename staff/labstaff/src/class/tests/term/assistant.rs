@@ -1,9 +1,10 @@
 //! A term in which the instructor and an assistant each have a copy of the results folder, and copy one over the other. Students
-//! change their surnames, and upload again. After each step, an export is right or refuses.
+//! change their surnames, and upload again. The drive may have no locks. After each step, an export is right or refuses.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
+use lab::Error;
 use labgrading::Policy;
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
@@ -19,6 +20,8 @@ const FOLDERS: [&str; 2] = ["out", "assistant"];
 /// The late days, the appeals, and the weight of the last test.
 const SETTINGS: usize = 3;
 
+const WEIGHT: usize = 2;
+
 const PERCENT_PER_DAY: u32 = 10;
 
 /// A decision about one setting. It is known by the step that made it.
@@ -27,7 +30,7 @@ struct Decided {
     setting: usize,
     /// A number for each student. A weight is the first.
     values: [u32; 3],
-    /// The decisions that its folder knew.
+    /// The decisions that it knowingly replaces.
     supersedes: Vec<usize>,
 }
 
@@ -35,6 +38,8 @@ struct Decided {
 #[derive(Clone, Default)]
 struct History {
     decisions: BTreeMap<usize, Decided>,
+    /// Those that its current record includes or replaces.
+    known: BTreeSet<usize>,
     /// The submissions that were last graded, and their work.
     names: [String; 3],
     work: Work,
@@ -43,6 +48,22 @@ struct History {
 }
 
 impl History {
+    /// Adds a command's decisions. A weight replaces every other, but a table only the `replaced` ones: it says nothing
+    /// about rows that its author has never seen.
+    fn add(&mut self, step: usize, settings: &[usize], numbers: [u32; 3], replaced: &BTreeSet<usize>) {
+        for &setting in settings {
+            let values = if setting == WEIGHT { [10 + step as u32; 3] } else { numbers };
+            let mut supersedes = Vec::new();
+            for (&earlier, decided) in &self.decisions {
+                if decided.setting == setting && (setting == WEIGHT || replaced.contains(&earlier)) {
+                    supersedes.push(earlier);
+                }
+            }
+            self.decisions.insert(step * SETTINGS + setting, Decided { setting, values, supersedes });
+        }
+        self.known = self.decisions.keys().copied().collect();
+    }
+
     /// `None` if two people have decided one setting, each without knowing of the other.
     fn grades(&self) -> Option<Grades> {
         let mut values = [None; SETTINGS];
@@ -88,13 +109,13 @@ impl Term {
         self.course.grade_with(usize::MAX, &options, &mut || {}).unwrap();
     }
 
-    /// Decides some `settings` in one command. The step is part of each table, so that no two decisions are equal.
-    fn decide(&mut self, folder: usize, settings: &[usize], numbers: [u32; 3]) -> bool {
-        let history = &mut self.histories[folder];
+    /// Writes the tables, and returns the options for some `settings`. The step is part of each, so that no two decisions
+    /// are equal.
+    fn options(&self, folder: usize, settings: &[usize], numbers: [u32; 3]) -> String {
         let step = self.step;
         let mut late = String::from("name,days_late,attempts\n");
         let mut appeals = String::from("name,adjustment,reason\n");
-        for (name, number) in history.names.iter().zip(numbers) {
+        for (name, number) in self.histories[folder].names.iter().zip(numbers) {
             late += &format!("{name},{number},{step}\n");
             appeals += &format!("{name},{number},appeal {step}\n");
         }
@@ -103,21 +124,41 @@ impl Term {
         let weight = format!("--weight 2a::re_election={}", 10 + step);
         let all = ["--metadata @late.csv", "--adjustments @appeals.csv", &weight];
         let options: Vec<&str> = settings.iter().map(|&setting| all[setting]).collect();
-        if let Err(refusal) = self.course.collect_in(FOLDERS[folder], &options.join(" ")) {
-            assert!(history.is_merged, "{refusal}");
-            return false;
+        options.join(" ")
+    }
+
+    /// Decides some `settings` in one command.
+    fn decide(&mut self, folder: usize, settings: &[usize], numbers: [u32; 3]) -> Result<(), Error> {
+        let result = self.course.collect_in(FOLDERS[folder], &self.options(folder, settings, numbers));
+        let history = &mut self.histories[folder];
+        match &result {
+            Ok(_) => history.add(self.step, settings, numbers, &history.known.clone()),
+            Err(refusal) => assert!(history.is_merged, "{refusal}"),
         }
-        for &setting in settings {
-            let values = if setting == 2 { [10 + step as u32; 3] } else { numbers };
-            let mut supersedes = Vec::new();
-            for (&earlier, decided) in &history.decisions {
-                if decided.setting == setting {
-                    supersedes.push(earlier);
-                }
-            }
-            history.decisions.insert(step * SETTINGS + setting, Decided { setting, values, supersedes });
-        }
-        true
+        result.map(drop)
+    }
+
+    /// Decides the appeals while another command, which has already read the folder, waits for its late days in a pipe.
+    #[cfg(unix)]
+    fn overlap(&mut self, folder: usize, numbers: [u32; 3]) {
+        let appeals = self.options(folder, &[1], numbers);
+        let course = &self.course;
+        let pipe = course.path("pipe");
+        assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+        let slower = std::thread::scope(|scope| {
+            let slower = scope.spawn(|| course.collect_in(FOLDERS[folder], "--metadata @pipe"));
+            let mut table = fs::File::options().write(true).open(&pipe).unwrap();
+            // The next command locks a new file, which excludes nobody.
+            fs::remove_file(course.path(FOLDERS[folder]).join(".raftlab-lock")).unwrap();
+            course.collect_in(FOLDERS[folder], &appeals).unwrap();
+            std::io::copy(&mut fs::File::open(course.path("late.csv")).unwrap(), &mut table).unwrap();
+            drop(table);
+            slower.join().unwrap()
+        });
+        fs::remove_file(pipe).unwrap();
+        crate::class::tests::cases::assert_refused(slower, "Repeat this command");
+        let history = &mut self.histories[folder];
+        history.add(self.step, &[1], numbers, &history.known.clone());
     }
 
     fn copy_over(&mut self, folder: usize) {
@@ -129,7 +170,13 @@ impl Term {
 
     /// Takes the steps that the refusals name.
     fn settle(&mut self, folder: usize, numbers: [u32; 3]) {
-        assert!(self.decide(folder, &[0, 1, 2], numbers));
+        let history = &mut self.histories[folder];
+        history.known = history.decisions.keys().copied().collect();
+        while let Err(refusal) = self.decide(folder, &[0, 1, WEIGHT], numbers) {
+            for file in refusal.to_string().split_once("delete:\n").unwrap().1.lines() {
+                fs::remove_file(file.trim()).unwrap();
+            }
+        }
         let out = self.course.path(FOLDERS[folder]);
         fs::create_dir_all(out.join(".earlier-results")).unwrap();
         for name in unplanned(&out, &Plan::read(&out).unwrap().unwrap()).unwrap() {
@@ -173,7 +220,7 @@ fn with_two_copies_new_names_and_new_uploads_an_export_is_right_or_refuses() {
             let folder = random.random_range(0..2);
             let student = random.random_range(0..3);
             let numbers = [(); 3].map(|()| random.random_range(1..4));
-            let action = random.random_range(0..12);
+            let action = random.random_range(0..13);
             println!("action {action} in {}, for student {student}, with {numbers:?}", FOLDERS[folder]);
             match action {
                 0..=2 => {
@@ -191,6 +238,8 @@ fn with_two_copies_new_names_and_new_uploads_an_export_is_right_or_refuses() {
                 4 | 5 => term.copy_over(folder),
                 6 => term.settle(folder, numbers),
                 7 => _ = term.decide(folder, &[], numbers),
+                #[cfg(unix)]
+                8 if !term.histories[folder].is_merged => term.overlap(folder, numbers),
                 _ => _ = term.decide(folder, &[random.random_range(0..SETTINGS)], numbers),
             }
             outcomes.push((term.histories[folder].is_merged, term.check(folder)));
