@@ -1,7 +1,8 @@
 # Grades a class as an indexed Job. Change the image, the number of shards (three places) and the volume:
 #   kubectl apply -f kubernetes.yaml && kubectl wait --for=condition=complete --timeout=4h job/raftlab
 # Then run `cargo lab collect RESULTS`, with `--metadata late.csv` for late days. The image must contain Rust, bubblewrap,
-# and the kit in /kit.
+# and the kit in /kit. Pods need user namespaces or Landlock (Linux 5.13); otherwise they stop, and their logs name the option that
+# overrides this. Only its owner can open a new results folder, so create /class/results as the user who will run `collect`.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -10,6 +10,7 @@
 #   cargo lab collect RESULTS [--metadata late.csv]
 # The arguments are stages and options for `cargo lab grade`, such as `3a 3b --raft reference`. The variable STAGES may
 # also list stages. For new hidden seeds, name a new RESULTS: with `--fresh`, each task would draw its own.
+# The nodes need bubblewrap, or Landlock (Linux 5.13). Otherwise, each task stops, and its log names the option that overrides this.
 # A restarted task resumes where it stopped. `collect` lists missing shards; to rerun shards 3 and 17 of 20:
 #   SHARDS=20 sbatch --array=3,17 staff/labstaff/engines/slurm.sh SUBMISSIONS RESULTS [ARGUMENT...]
 # `--exclusive` reserves all cores, and `--mem=0` all memory. A task uses all cores of its node, so each node runs one task

@@ -26,5 +26,6 @@ hash cargo 2>/dev/null || curl -sSf https://sh.rustup.rs | sh -s -- -y --profile
 mkdir -p "$root/sample/skeleton"
 cd "$root/source/kit"
 cp labraft/src/raft.rs "$root/sample/skeleton/"
-cargo lab grade "$root/sample" "${arguments[@]}" --control all --secret "$root/source/secret" --out "$root/sample-results"
+cargo lab grade "$root/sample" "${arguments[@]}" --allow-unsandboxed --control all \
+    --secret "$root/source/secret" --out "$root/sample-results"
 rm -r "$root"/{sample,sample-results}

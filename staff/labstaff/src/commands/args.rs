@@ -104,9 +104,10 @@ pub fn definition() -> clap::Command {
                 // A real cluster does not run lab 4, and has no sandbox for a submission.
                 "cluster" | "torture" => WhichRun::augment_args(command)
                     .mut_arg("kv", |option| option.hide(true))
-                    .mut_arg("submission", |option| option.hide(true)),
+                    .mut_arg("submission", |option| option.hide(true))
+                    .mut_arg("allow_unsandboxed", |option| option.hide(true)),
                 // Scenarios run only labs 2 and 3, and have no sandbox either.
-                "search" => ["raft", "kv", "submission"]
+                "search" => ["raft", "kv", "submission", "allow_unsandboxed"]
                     .into_iter()
                     .fold(WhichRun::augment_args(command), |command, name| {
                         command.mut_arg(name, |option| option.hide(true))

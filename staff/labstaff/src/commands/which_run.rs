@@ -44,6 +44,9 @@ pub(crate) struct WhichRun {
     /// Run this submission, a folder or an archive, in the sandbox in which it was graded.
     #[arg(long, value_name = "PATH", conflicts_with_all = ["solution", "bug", "variant"])]
     submission: Option<PathBuf>,
+    /// With --submission: run it even if this machine has no sandbox, such as a Mac.
+    #[arg(long, requires = "submission")]
+    allow_unsandboxed: bool,
 }
 
 impl WhichRun {
@@ -66,7 +69,7 @@ impl Source for WhichRun {
     fn build_test(&self, catalog: &Catalog, kit: &Kit, test: &Test) -> Result<Binaries, Error> {
         code::check(self.code(), test)?;
         if let Some(place) = &self.submission {
-            return rebuild::build(catalog, kit, vec![test], self.code(), place);
+            return rebuild::build(catalog, kit, vec![test], self.code(), place, self.allow_unsandboxed);
         }
         build::stages(catalog, kit, &[test], self.code(), None)
     }

@@ -22,7 +22,7 @@ use super::facts::Protection;
 use super::hidden_seeds::Secret;
 use super::outcome::{NotBuilt, Refused, Status, SubmissionOutcome};
 use super::partial_credit::{Shares, count_seeds};
-use super::sandboxes::{self, Layer};
+use super::sandboxes::{self, Layer, Permission};
 use super::unscored::Unscored;
 use super::{blame, kit_hash, reference};
 use crate::class::intake::submission::Submission;
@@ -79,8 +79,7 @@ pub(crate) struct Grader<'a> {
     code: Code,
     plan: &'a Plan,
     secret: Secret,
-    /// Disabled layers of protection.
-    without: &'a [Layer],
+    permission: Permission<'a>,
     /// The reference, which shows whether the machine works.
     reference: Overlay,
     /// A hash of the kit.
@@ -140,9 +139,10 @@ impl Grading for Grader<'_> {
             return Ok(());
         }
         let kit = self.tree.kit().clone().for_submissions();
-        let place = match sandboxes::available(&kit, self.without) {
+        let place = match sandboxes::available(&kit, self.permission.without) {
             Ok(sandboxes) => self.first_that_builds(&kit, sandboxes)?,
             Err(why) => {
+                self.permission.check_unsandboxed(&why)?;
                 self.build_unconfined(&kit)?;
                 say(&format!("{}: {why}", table::NOT_SANDBOXED));
                 kit
@@ -191,7 +191,7 @@ impl<'a> Grader<'a> {
         code: Code,
         plan: &'a Plan,
         secret: Secret,
-        without: &'a [Layer],
+        permission: Permission<'a>,
     ) -> Grader<'a> {
         Grader {
             catalog,
@@ -202,7 +202,7 @@ impl<'a> Grader<'a> {
             code,
             plan,
             secret,
-            without,
+            permission,
             place: None,
         }
     }
@@ -277,7 +277,10 @@ impl<'a> Grader<'a> {
         let stages: BTreeSet<&str> = self.tests.iter().map(|test| test.stage()).collect();
         let compiler = String::from_utf8_lossy(&compiler);
         let layers = (sandbox.has_bubblewrap(), sandbox.has_kernel_confinement());
-        format!("{} {} {stages:?} {:?} {layers:?}\n{compiler}", self.kit_hash, self.code.name, self.without)
+        format!(
+            "{} {} {stages:?} {:?} {layers:?}\n{compiler}",
+            self.kit_hash, self.code.name, self.permission.without
+        )
     }
 
     /// The work tree in the first of the `sandboxes` in which the kit builds.
@@ -353,7 +356,11 @@ impl<'a> Grader<'a> {
     }
 
     fn build(&self, kit: &Kit, tests: &[&Test], errors: &mut String) -> Result<Binaries, Error> {
-        let build = if self.without.contains(&Layer::Lint) { build::stages_unchecked } else { build::stages };
+        let build = if self.permission.without.contains(&Layer::Lint) {
+            build::stages_unchecked
+        } else {
+            build::stages
+        };
         build(self.catalog, kit, tests, self.code, Some(errors))
     }
 

@@ -12,6 +12,7 @@ use labworktree::WorkTree;
 
 use super::grader::Grader;
 use super::hidden_seeds::Secret;
+use super::sandboxes::Permission;
 use crate::class::intake::discover;
 use crate::class::intake::submission::Submission;
 use crate::class::results_folder::plan::Plan;
@@ -23,6 +24,7 @@ pub(crate) fn build(
     tests: Vec<&Test>,
     code: Code,
     path: &Path,
+    allows_unsandboxed: bool,
 ) -> Result<Binaries, Error> {
     if !path.exists() {
         return Err(Error::Usage(format!("there is no submission '{}'", path.display())));
@@ -42,7 +44,16 @@ pub(crate) fn build(
     }
     let tree = WorkTree::of(kit, &discover::left_out(kit, code, path, path))?;
     let plan = Plan::default();
-    let grader = Grader::new(catalog, kit, tree, tests, code, &plan, Secret::default(), &[]);
+    let grader = Grader::new(
+        catalog,
+        kit,
+        tree,
+        tests,
+        code,
+        &plan,
+        Secret::default(),
+        Permission { without: &[], allows_unsandboxed },
+    );
     let suffix = format!("{} --submission {}", code.suffix, quoted(path));
     grader.binaries(&submission, &suffix)
 }

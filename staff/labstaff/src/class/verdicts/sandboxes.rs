@@ -4,11 +4,12 @@ use std::fs;
 use std::path::PathBuf;
 
 use clap::ValueEnum;
+use lab::Error;
 use lab::kit::Kit;
 use lab::os::sandbox::Sandbox;
 
 use crate::class::overview::table;
-use crate::stderr::say;
+use crate::stderr::{confirm, folded, say};
 
 /// A layer of protection against malicious submissions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -19,6 +20,32 @@ pub(crate) enum Layer {
     Bubblewrap,
     /// Landlock and seccomp deny files, processes and the network to a student's code.
     Kernel,
+}
+
+/// What the user has said about the sandbox.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Permission<'a> {
+    /// The layers that are disabled.
+    pub(crate) without: &'a [Layer],
+    /// True if submissions may run on a machine that has no sandbox.
+    pub(crate) allows_unsandboxed: bool,
+}
+
+impl Permission<'_> {
+    /// Fails unless the user lets submissions run although there is no sandbox, for the reason `why`.
+    pub(super) fn check_unsandboxed(self, why: &str) -> Result<(), Error> {
+        let is_disabled = self.without.contains(&Layer::Bubblewrap) && self.without.contains(&Layer::Kernel);
+        let risk = folded(&format!(
+            "there is no sandbox on this machine, so a submission could read and change your files.\n{why}"
+        ));
+        if self.allows_unsandboxed || is_disabled || confirm(&risk)? {
+            return Ok(());
+        }
+        Err(Error::Usage(format!(
+            "{risk}\nNo submission was run. Use Linux, with bubblewrap installed. Or, on a machine\nor in a container that has \
+             nothing to lose, add this option:\n  --allow-unsandboxed"
+        )))
+    }
 }
 
 /// The sandboxes that work `without` those layers, strongest first, or the reason why none does.
@@ -63,4 +90,22 @@ fn build_labconfine(kit: &Kit) -> Result<PathBuf, String> {
     let program = kit.target().with_file_name("labconfine");
     fs::copy(executable.ok_or("cargo has built no program")?, &program).map_err(|error| error.to_string())?;
     Ok(program)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn code_runs_without_a_sandbox_only_on_request() {
+        let check = |without, allows_unsandboxed| {
+            Permission { without, allows_unsandboxed }.check_unsandboxed("no Landlock")
+        };
+        for without in [&[][..], &[Layer::Bubblewrap], &[Layer::Lint, Layer::Kernel]] {
+            let refusal = check(without, false).unwrap_err().to_string();
+            assert!(refusal.contains("no Landlock") && refusal.ends_with("--allow-unsandboxed"), "{refusal}");
+            assert!(check(without, true).is_ok());
+        }
+        assert!(check(&[Layer::Bubblewrap, Layer::Kernel], false).is_ok());
+    }
 }

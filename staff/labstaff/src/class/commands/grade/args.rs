@@ -10,7 +10,7 @@ use lablauncher::code::{Whose, code, of_course};
 
 use crate::class::results_folder::plan::{EVERYTHING, Plan, Shard};
 use crate::class::verdicts::control::Scope;
-use crate::class::verdicts::sandboxes::Layer;
+use crate::class::verdicts::sandboxes::{Layer, Permission};
 use crate::stderr::{folded, say};
 
 /// The text of `cargo lab grade --help`.
@@ -21,7 +21,7 @@ Name the stages that are due, and one results folder for each assignment:
   cargo lab grade ../submissions 2a 2b --out ../results --metadata late.csv
 
 A submission is a folder, an archive, or one student's files in a course system's download. Its modules are built in \
-a copy of this kit, which on Linux is a sandbox. The reference then runs each test that anyone has failed, on all graded \
+a copy of this kit, which on Linux is a sandbox. Without one, the command asks first. The reference then runs each test that anyone has failed, on all graded \
 seeds, and a warning says if it fails too.
 
 Afterwards, open class.html in the results folder. `cargo lab collect` corrects grades, and `cargo lab export` fills in \
@@ -80,6 +80,9 @@ pub(crate) struct GradeArguments {
     /// The folder for the results. Each assignment needs its own.
     #[arg(long, value_name = "FOLDER")]
     pub(crate) out: PathBuf,
+    /// Run submissions even if this machine has no sandbox, such as a Mac. Any sandbox that works is still used.
+    #[arg(long)]
+    allow_unsandboxed: bool,
     /// Disable a layer of protection, to see what the others catch.
     #[arg(long, value_name = "LAYER", value_delimiter = ',')]
     pub(crate) without: Vec<Layer>,
@@ -101,6 +104,10 @@ impl GradeArguments {
 
     pub(super) fn is_sharded(&self) -> bool {
         self.shard.is_some_and(|shard| shard != Shard::WHOLE)
+    }
+
+    pub(super) fn permission(&self) -> Permission<'_> {
+        Permission { without: &self.without, allows_unsandboxed: self.allow_unsandboxed }
     }
 
     /// The names of the layers in `--without`, in a fixed order.

@@ -60,7 +60,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
     let secret = Secret::of(out.path(), arguments.secret.as_deref(), plan.seed_derivation)?;
     let tree = WorkTree::of(kit, &class.left_out)?;
     let mut grader =
-        Grader::new(catalog, kit, tree, class.tests.clone(), *code, plan, secret, &arguments.without);
+        Grader::new(catalog, kit, tree, class.tests.clone(), *code, plan, secret, arguments.permission());
     match class.grade(&mut grader)? {
         Some((plan, reports)) => results::print(catalog, out.path(), &reports, &plan, arguments.json),
         None => Ok(()),

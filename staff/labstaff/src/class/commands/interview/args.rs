@@ -26,4 +26,7 @@ pub(crate) struct SheetArguments {
     /// Run lab 3 on the reference Raft. Default: as it was graded.
     #[arg(long, value_name = "WHICH", requires = "sheets")]
     pub(crate) raft: Option<Whose>,
+    /// Run submissions even if this machine has no sandbox, such as a Mac. Any sandbox that works is still used.
+    #[arg(long, requires = "sheets")]
+    pub(crate) allow_unsandboxed: bool,
 }

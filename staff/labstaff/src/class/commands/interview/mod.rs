@@ -28,6 +28,7 @@ use crate::class::results_folder::plan::Plan;
 use crate::class::verdicts::grader::{self, Grader, Grading};
 use crate::class::verdicts::hidden_seeds::{Derivation, Secret};
 use crate::class::verdicts::hidden_tests;
+use crate::class::verdicts::sandboxes::Permission;
 use crate::stderr::{folded, near, say};
 
 pub(crate) use self::args::SheetArguments;
@@ -85,7 +86,8 @@ pub(crate) fn run(
     tests.retain(|test| !hidden.contains(&test.id));
     let is_asked = |test: &&Test| students.stages.iter().any(|stage| stage.id == test.stage());
     let (built, plan) = (tests.iter().copied().filter(is_asked).collect(), Plan::default());
-    let grader = Grader::new(catalog, kit, tree, built, students.code, &plan, secret.clone(), &[]);
+    let permission = Permission { without: &[], allows_unsandboxed: arguments.allow_unsandboxed };
+    let grader = Grader::new(catalog, kit, tree, built, students.code, &plan, secret.clone(), permission);
     let mut writer = Writer { catalog, students: &students, grader, tests, secret, out: Folder::new(&out) };
 
     let (count, mut complete) = (students.submissions.len(), 0);
