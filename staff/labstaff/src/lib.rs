@@ -7,6 +7,7 @@ pub mod chapters;
 pub mod class;
 pub mod commands;
 pub mod folder;
+mod privacy;
 mod release;
 pub mod stderr;
 mod zip;

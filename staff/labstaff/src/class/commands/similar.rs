@@ -12,6 +12,7 @@ use lab::{Error, students};
 
 use crate::class::intake::submission::Submission;
 use crate::class::intake::{discover, public_answers};
+use crate::privacy;
 use crate::stderr::{folded, near, say};
 
 /// The text of `cargo lab similar --help`.
@@ -54,8 +55,10 @@ pub(crate) fn run(kit: &Kit, arguments: &SimilarArguments) -> Result<(), Error> 
     let provided = students::catalog()?.provided_labs();
     let mut modules: BTreeSet<&str> = students::modules().collect();
     modules.retain(|module| !provided.iter().any(|lab| lab.modules.iter().any(|own| own == module)));
+    let submissions = discover::submissions_in(folder)?;
+    privacy::create_folder(out)?;
     let mut count = 0;
-    for (name, place) in discover::submissions_in(folder)? {
+    for (name, place) in submissions {
         let mut submission = Submission::read(kit, &place, &modules)?;
         submission.files.retain(|file| !provided.iter().any(|lab| students::is_of_lab(&file.path, lab)));
         for file in &submission.files {

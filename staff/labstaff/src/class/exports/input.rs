@@ -4,11 +4,13 @@ use lab::run::grade::NotJudged;
 use labgrading::Class;
 use serde::Deserialize;
 
+use crate::class::results_folder::details::Run;
 use crate::class::results_folder::result_file::ResultFile;
 use crate::class::scores::corrections::Corrections;
 use crate::class::scores::deduction::penalty;
 use crate::class::scores::report::scale;
 use crate::class::verdicts::facts::Left;
+use crate::class::verdicts::hidden_seeds;
 
 /// The results of a submission, as written by `cargo lab grade`.
 #[derive(Debug, Deserialize)]
@@ -61,6 +63,11 @@ pub(super) struct TestResult {
     pub(super) passed: bool,
     #[serde(default)]
     report: Option<String>,
+    #[serde(default)]
+    hidden: bool,
+    /// The runs that it has had. Hidden seeds count only after the public ones have passed.
+    #[serde(default)]
+    seeds: Vec<Run>,
 }
 
 impl Graded {
@@ -76,6 +83,30 @@ impl Graded {
             }
         }
         Some(graded)
+    }
+
+    /// Replaces the reports that would give away a hidden test or a hidden seed. Returns their number.
+    pub(super) fn withhold_hidden(&mut self) -> usize {
+        let mut withheld = 0;
+        for test in self.tests.iter_mut().filter(|test| !test.passed && test.report.is_some()) {
+            let Some(class) = test.class else { continue };
+            if test.hidden {
+                test.report = Some(format!(
+                    "FAIL {}  ({class})\nThis test is hidden, so its report is withheld.\n",
+                    test.id
+                ));
+            } else if test.seeds.iter().any(|run| run.seed >= hidden_seeds::FIRST) {
+                test.report = Some(format!(
+                    "FAIL {id}  ({class})\nIt failed on a hidden seed, so its report is withheld. To find such a run:\n  \
+                     cargo lab test {id} --seeds 1000\n",
+                    id = test.id
+                ));
+            } else {
+                continue;
+            }
+            withheld += 1;
+        }
+        withheld
     }
 
     /// The points that penalties have taken, and those that adjustments have added, before any scaling.

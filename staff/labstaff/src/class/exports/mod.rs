@@ -78,6 +78,10 @@ pub(crate) struct ExportArguments {
     /// For csv: add the columns penalty and adjustment, in the points of the tests.
     #[arg(long)]
     corrections: bool,
+    /// For prairielearn and classroom50: include hidden seeds and the reports of hidden tests. Use it only after the last
+    /// deadline.
+    #[arg(long)]
+    reveal_hidden: bool,
     #[command(flatten)]
     gradebook: GradebookArguments,
 }
@@ -106,9 +110,24 @@ pub(crate) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), E
     if arguments.corrections && !matches!(arguments.format, Format::Csv) {
         return Err(Error::Usage("--corrections adds columns only to the format csv".into()));
     }
+    // These systems show a result as soon as it exists.
+    let is_shown_at_once = matches!(arguments.format, Format::Prairielearn | Format::Classroom50);
+    if arguments.reveal_hidden && !is_shown_at_once {
+        return Err(Error::Usage(
+            "--reveal-hidden applies only to the formats prairielearn and classroom50".into(),
+        ));
+    }
     let _lock = Lock::for_reading(&arguments.out)?;
     let progress = Progress::exclusive("reading the results");
-    let class = Class::read(&arguments.out, arguments.name.as_deref())?;
+    let mut class = Class::read(&arguments.out, arguments.name.as_deref())?;
+    if is_shown_at_once && !arguments.reveal_hidden {
+        let withheld: usize = class.exported.iter_mut().map(input::Graded::withhold_hidden).sum();
+        if withheld > 0 {
+            class.notes.push(
+                "note: reports of hidden seeds and hidden tests are withheld; see --reveal-hidden".into(),
+            );
+        }
+    }
     let graded = &class.exported;
     let is_for_one =
         matches!(arguments.format, Format::Gradescope | Format::Prairielearn | Format::Classroom50);

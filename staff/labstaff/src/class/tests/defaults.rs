@@ -9,6 +9,7 @@ use super::corrections::{TESTS, course, files};
 use super::course::Course;
 use super::decisions::{exported, result};
 use super::samples::kit;
+use crate::class::verdicts::hidden_seeds::FIRST;
 
 fn start_at_lab_3(course: &mut Course) {
     course.catalog = Catalog::read(&format!("first_lab = \"3\"\n{CATALOG_TEXT}")).unwrap();
@@ -79,4 +80,41 @@ fn results_are_not_put_where_cargo_clean_deletes_them() {
     let course = course();
     let places = crate::class::intake::discover::places(&kit(), &course.path("class"), &out);
     assert_refused(places, "`cargo clean` deletes");
+}
+
+#[cfg(unix)]
+#[test]
+fn other_users_cannot_open_new_results() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let course = course();
+    course.grade(TESTS).unwrap();
+    assert_eq!(fs::metadata(course.path("out")).unwrap().permissions().mode() & 0o077, 0);
+}
+
+#[test]
+fn a_system_that_shows_results_at_once_gets_no_hidden_seed_or_report() {
+    let course = course();
+    course.grade(TESTS).unwrap();
+    let graded = result(&course, "betabo_102_9002");
+    for (is_hidden, seed, is_withheld) in [(false, 1, false), (false, FIRST, true), (true, 1, true)] {
+        let mut edited = graded.clone();
+        for list in ["/tests", "/verdicts/tests"] {
+            let failed = &mut edited.pointer_mut(list).unwrap()[2];
+            failed["report"] = "the secret".into();
+            failed["hidden"] = is_hidden.into();
+            failed["seeds"] = serde_json::json!([{ "seed": seed, "passed": false }]);
+        }
+        course.write("out/betabo_102_9002.json", &edited.to_string());
+        for format in ["prairielearn", "classroom50"] {
+            let shows = |option| {
+                course.export(format, &format!("betabo_102_9002 {option}")).unwrap().0.contains("the secret")
+            };
+            assert_eq!(
+                [shows(""), shows("--reveal-hidden")],
+                [!is_withheld, true],
+                "{format} {is_hidden} {seed}"
+            );
+        }
+    }
 }

@@ -15,6 +15,8 @@ use laboutput::Folder;
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
+use crate::privacy;
+
 /// The file in the results folder that stores the secret for later runs.
 pub(crate) const KEPT: &str = "secret.txt";
 
@@ -61,6 +63,7 @@ impl Secret {
                 let secret = nonce() + "\n";
                 Folder::new(out).record(KEPT, secret.as_bytes())?;
                 disk::write_first(&kept, secret)?;
+                privacy::protect_secret(&kept);
                 &kept
             }
         };

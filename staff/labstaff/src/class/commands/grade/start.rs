@@ -19,6 +19,7 @@ use crate::class::results_folder::summary_file::{self, Summarized};
 use crate::class::results_folder::{changes, ownership, results, shard_tables};
 use crate::class::scores::scoring::Scoring;
 use crate::class::verdicts::kit_hash;
+use crate::privacy;
 use crate::stderr::{confirm, folded, near, say, shortened};
 
 /// The file with a plan's `tests_hash`, and then its kit's [`kit_hash::list`].
@@ -34,6 +35,7 @@ pub(super) fn start(
     policy: Policy,
     kit_files: &str,
 ) -> Result<Folder, Error> {
+    privacy::create_folder(out)?;
     let _lock = Lock::for_writing(out)?;
     let mut record = Record::read(out)?;
     let summarized = summary_file::read(out).unwrap_or_default();

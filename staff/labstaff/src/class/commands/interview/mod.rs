@@ -29,6 +29,7 @@ use crate::class::verdicts::grader::{self, Grader, Grading};
 use crate::class::verdicts::hidden_seeds::{Derivation, Secret};
 use crate::class::verdicts::hidden_tests;
 use crate::class::verdicts::sandboxes::Permission;
+use crate::privacy;
 use crate::stderr::{folded, near, say};
 
 pub(crate) use self::args::SheetArguments;
@@ -79,6 +80,7 @@ pub(crate) fn run(
     let students = Students::at(catalog, path, stage, arguments)?;
     let out = arguments.out.clone().unwrap_or_else(|| kit.target().join("lab").join("interviews"));
     students.check_output(&out)?;
+    privacy::create_folder(&out)?;
     let secret = Secret::of(&out, students.secret.as_deref(), Derivation::HmacSha256)?;
     let tree = WorkTree::of(kit, &left_out(kit, &students, &out)?)?;
     let mut tests = Vec::from_iter(&catalog.tests);
