@@ -12,6 +12,7 @@ use labrelease::Files;
 use labworktree::{below, readable};
 
 use super::solutions::todos;
+use crate::stderr::say;
 
 /// The entries of a published kit that are never pushed, or that every update writes or removes.
 const SKIPPED: [&str; 5] = [".git", ".raftlab", "target", pristine::ORIGINAL, answers::ARCHIVE];
@@ -49,6 +50,16 @@ pub(super) fn publish(
         if old.get(path).is_some_and(|earlier| earlier != content) {
             terminal::put(format_args!("changed {path}\n"));
         }
+    }
+    let deleted: Vec<&str> =
+        files.keys().map(String::as_str).filter(|path| !place.join(path).exists()).collect();
+    if !deleted.is_empty() {
+        say(&format!(
+            "warning: you have deleted these files from the published folder, but students\ncan still read them in its {}:\n  {}\n\
+             To withdraw a file of your own, move it to staff/notes, and update again.",
+            pristine::ORIGINAL,
+            deleted.join("\n  ")
+        ));
     }
     terminal::put(format_args!("It now belongs to {identity}.\n"));
     Ok(())

@@ -107,7 +107,7 @@ pub fn read_within(source: impl Read, limit: u64) -> io::Result<Vec<u8>> {
 /// # Errors
 ///
 /// See [`read_within`].
-pub(crate) fn read_file(file: &Path, limit: u64) -> io::Result<Vec<u8>> {
+pub fn read_file(file: &Path, limit: u64) -> io::Result<Vec<u8>> {
     read_within(File::open(file)?, limit)
 }
 

@@ -32,7 +32,7 @@ const UNSUPPORTED: &str =
 /// The rows of the table. They are matched again in each run, because a new upload has a new name.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(transparent)]
-pub(crate) struct Adjustments(Vec<Vec<String>>);
+pub(crate) struct Adjustments(#[serde(with = "super::stored_rows")] Vec<Vec<String>>);
 
 /// What the table says about a class.
 #[derive(Default)]

@@ -28,7 +28,7 @@ const ADVICE: &str = "In the table of late days, write the submission's full nam
 /// The rows of the table. They are stored with the results, because more submissions may arrive later.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(transparent)]
-pub(crate) struct LateDays(Vec<Vec<String>>);
+pub(crate) struct LateDays(#[serde(with = "super::stored_rows")] Vec<Vec<String>>);
 
 /// What a table says about a class.
 #[derive(Debug, Default)]

@@ -7,6 +7,7 @@ mod gradescope_metadata;
 pub(crate) mod late_days;
 mod matching;
 pub(crate) mod setting;
+mod stored_rows;
 pub(crate) mod weights;
 
 use std::collections::BTreeMap;

@@ -2,12 +2,13 @@
 //!
 //! Cells may be separated by commas, semicolons or tabs, and any line ending is accepted.
 
-use std::fs;
+use std::io::ErrorKind;
 use std::path::Path;
 
 use csv::{ReaderBuilder, StringRecordsIntoIter, Terminator, WriterBuilder};
 use encoding_rs::{Encoding, UTF_8};
 use lab::Error;
+use lab::os::archive::read_file;
 use labgrading::text::{decode, utf16};
 
 use crate::stderr::folded;
@@ -15,13 +16,17 @@ use crate::stderr::folded;
 /// The titles of the columns are in one of this many first rows. Some tables begin with a caption.
 const HEADING_WITHIN: usize = 5;
 
+/// The limits on the size of a file and of one cell, in bytes. A gradebook of 2,000 students and 200 assignments has 3 MB.
+const FILE_BYTES_MAX: u64 = 16 << 20;
+const CELL_BYTES_MAX: usize = 64 << 10;
+
 /// A table.
 #[derive(Clone, Debug)]
 pub(crate) struct Table {
     pub(crate) rows: Vec<Vec<String>>,
     /// The encoding that the file's byte-order mark names, if it has one.
     marked: Option<&'static Encoding>,
-    /// The index of the line on which each row starts. Blank lines have no row, and a cell may span several.
+    /// The index of the line on which each row starts. Lines without any text have no row, and a cell may span several.
     lines: Vec<usize>,
     separator: u8,
     line_end: Terminator,
@@ -34,7 +39,12 @@ impl Table {
     ///
     /// If the file cannot be read or parsed.
     pub(crate) fn read(file: &Path, is_title: impl Fn(&str) -> bool) -> Result<Table, Error> {
-        let bytes = fs::read(file).map_err(|error| Error::file("read", file, &error))?;
+        let bytes = read_file(file, FILE_BYTES_MAX).map_err(|error| match error.kind() {
+            ErrorKind::FileTooLarge => {
+                Error::Usage(folded(&format!("{} is too large for a table: {error}", file.display())))
+            }
+            _ => Error::file("read", file, &error),
+        })?;
         Table::parse(&bytes, is_title)
             .map_err(|why| Error::Usage(folded(&format!("{}: {why}", file.display()))))
     }
@@ -43,7 +53,7 @@ impl Table {
     ///
     /// # Errors
     ///
-    /// If the input is a workbook, is not Unicode, or contains an unclosed quotation mark.
+    /// If the input is a workbook, is not Unicode, or contains an unclosed quotation mark or too long a cell.
     pub(crate) fn parse(bytes: &[u8], is_title: impl Fn(&str) -> bool) -> Result<Table, String> {
         if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
             return Err("this is a workbook; save it as CSV UTF-8 in your spreadsheet program".into());
@@ -138,11 +148,21 @@ fn rows_of(text: &str, separator: u8) -> Result<Vec<(usize, Vec<String>)>, Strin
     let mut counted = 0;
     for record in records(text, separator) {
         let record = record.map_err(|error| error.to_string())?;
+        if record.as_slice().trim().is_empty() {
+            continue;
+        }
         // A record's position is before the blank lines above it.
         let offset = record.position().map_or(counted, |position| position.byte() as usize);
         let start = text.len() - text[offset..].trim_start_matches(['\r', '\n']).len();
         line += text[counted..start].matches(line_end).count();
         counted = start;
+        if record.iter().any(|cell| cell.len() > CELL_BYTES_MAX) {
+            let limit = CELL_BYTES_MAX >> 10;
+            return Err(format!(
+                "line {} has a cell of more than {limit} KiB; shorten it, or close its quotation mark",
+                line + 1
+            ));
+        }
         rows.push((line, record.iter().map(String::from).collect()));
     }
     let is_open = text.matches('"').count() % 2 == 1

@@ -118,3 +118,31 @@ fn a_system_that_shows_results_at_once_gets_no_hidden_seed_or_report() {
         }
     }
 }
+
+#[test]
+fn a_table_or_a_cell_beyond_its_limit_is_refused() {
+    let course = course();
+    course.grade(TESTS).unwrap();
+    for (bytes, why) in
+        [(65 << 10, "line 2 has a cell of more than 64 KiB"), (17 << 20, "too large for a table")]
+    {
+        course.write("appeals.csv", &format!("name,adjustment,reason\nBo Beta,1,{}\n", "x".repeat(bytes)));
+        assert_refused(course.collect_with("--adjustments @appeals.csv"), why);
+    }
+}
+
+#[test]
+fn empty_rows_take_no_space_and_keep_the_line_numbers() {
+    let course = course();
+    course.grade(TESTS).unwrap();
+    let gap = ",,\n".repeat(40_000);
+    course.write(
+        "appeals.csv",
+        &format!("name,adjustment,reason\n{gap}Bo Beta,1,Appeal\nNobody,1,Typo\n{gap}"),
+    );
+    assert_refused(course.collect_with("--adjustments @appeals.csv"), "line 40003");
+    course.write("appeals.csv", &format!("name,adjustment,reason\n{gap}Bo Beta,1,Appeal\n{gap}"));
+    course.collect_with("--adjustments @appeals.csv").unwrap();
+    assert_eq!(exported(&course), ["7", "5"]);
+    assert!(fs::metadata(course.path("out/class-decisions.json")).unwrap().len() < 2000);
+}
