@@ -35,8 +35,8 @@ for protocol in (2, 3):
     assert redis.Redis(port=port + 1, protocol=protocol).get("name") == b"Anna"
 
     # Counters and conditional writes.
-    store.set("visits", "")
-    store.set("owner", "")
+    store.delete("visits")
+    store.unlink("owner")
     assert [store.incr("visits"), store.incr("visits", 41), store.decr("visits", 2)] == [1, 42, 40]
     assert [store.set("owner", name, nx=True) for name in ("Ann", "Bob")] == [True, None]
     assert store.set("owner", "Bob", xx=True, get=True) == "Ann" and store.setnx("owner", "Ann") is False
@@ -52,8 +52,9 @@ for protocol in (2, 3):
     expect_refusal("transactions are not supported", transaction.execute)
     assert store.get("name") == "Anna" and store.get("other") is None
 
-    # An empty value is treated as a missing key, and unsupported commands are rejected.
-    store.set("name", "")
+    # An empty value and unsupported commands are rejected.
+    expect_refusal("an empty value", store.set, "name", "")
+    store.execute_command("LAB.DEL", "name")
     assert store.get("name") is None
     expect_refusal("no clock", store.set, "name", "a", px=5, nx=True)
     expect_refusal("no clock", store.expire, "name", 5)

@@ -3,14 +3,14 @@
 //! The lab 3 store can get, put, append and swap strings, and a key that was never written holds the empty string.
 //! Commands that need more than that are rejected or restricted:
 //!
-//! - A key with an empty value counts as missing: `GET` returns nil, and `EXISTS` returns 0.
+//! - A key with an empty value counts as missing, so Redis's own commands refuse to store one.
 //! - Keys and values are UTF-8.
 //! - Keys never expire, because the replicated state has no clock.
 //! - A command accesses one key. Several operations on the store would not be atomic.
 //! - There are no transactions. Everything from `MULTI` to `EXEC` is rejected.
 //!
 //! `LAB.APPEND` is the store's native append. Unlike `APPEND`, it does not return the new length, so it needs no
-//! swap.
+//! swap. Neither does `LAB.DEL`, which does not say whether the key existed.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ use labkv::KvClient;
 use super::coalesce::Coalescer;
 use super::info;
 use super::read_modify_write::Change;
-use super::reply::{Reply, Version, limited, text_or_nothing};
+use super::reply::{Reply, Version, limited, storable, text_or_nothing};
 use super::request::{KEY_BYTES_MAX, VALUE_BYTES_MAX};
 use super::unsupported::{self, NO_TRANSACTIONS};
 use crate::node::Node;
@@ -28,8 +28,8 @@ use crate::service::clients::Refusal;
 use crate::service::optional_ops::Unimplemented;
 
 /// The supported commands.
-const COMMANDS: &str = "GET, SET, DEL, APPEND, STRLEN, EXISTS, SETNX, GETSET, GETDEL, INCR, INCRBY, DECR, DECRBY, \
-     LAB.APPEND, LAB.SWAP, PING, ECHO, INFO, HELLO, CLIENT, COMMAND, CONFIG, SELECT, QUIT";
+const COMMANDS: &str = "GET, SET, DEL, UNLINK, APPEND, STRLEN, EXISTS, SETNX, GETSET, GETDEL, INCR, INCRBY, DECR, DECRBY, \
+     LAB.APPEND, LAB.DEL, LAB.SWAP, PING, ECHO, INFO, HELLO, CLIENT, COMMAND, CONFIG, SELECT, QUIT";
 
 /// Why an operation was rejected.
 pub(super) const TOO_MANY: &str = "too many operations are waiting for a majority; this one was not started";
@@ -85,10 +85,11 @@ impl Operation {
             ("GET", [key]) => (*key, Action::Get(text_or_nothing)),
             ("STRLEN", [key]) => (*key, Action::Get(|value| Reply::Number(value.len() as i64))),
             ("EXISTS", [key]) => (*key, Action::Get(|value| Reply::Number((!value.is_empty()).into()))),
-            ("SET", [key, new]) => (*key, Action::Put(value(new)?)),
+            ("SET", [key, new]) => (*key, Action::Put(storable(new)?)),
             ("SET", [key, new, option]) if option.eq_ignore_ascii_case("KEEPTTL") => {
-                (*key, Action::Put(value(new)?))
+                (*key, Action::Put(storable(new)?))
             }
+            ("LAB.DEL", [key]) => (*key, Action::Put(String::new())),
             ("LAB.APPEND", [key, more]) => (*key, Action::Append(value(more)?)),
             ("LAB.SWAP", [key, expected, new]) => {
                 (*key, Action::Swap { expected: value(expected)?, new: value(new)? })
@@ -147,7 +148,7 @@ impl Operation {
             Err(Refusal::Unimplemented(Unimplemented(what))) => {
                 let mut text = format!("this command needs code that is not implemented yet: {what}");
                 if matches!(self.action, Action::Swap { .. } | Action::Change(_)) {
-                    text += ". Until then, use GET, SET key value, LAB.APPEND key value, and SET key \"\" to delete";
+                    text += ". Until then, use GET, SET key value, LAB.APPEND key value, and LAB.DEL key";
                 }
                 Reply::error(text)
             }

@@ -1,10 +1,10 @@
 //! The read-modify-write commands, such as `INCR`. They need `swap` (3D).
 //!
-//! Replies and errors match Redis, except that a key with an empty value counts as missing.
+//! Replies and errors match Redis, except that an empty value is refused.
 
 use std::sync::Arc;
 
-use super::reply::{Reply, limited, text_or_nothing};
+use super::reply::{Reply, storable, text_or_nothing};
 use super::request::VALUE_BYTES_MAX;
 use super::unsupported::NO_EXPIRY;
 
@@ -30,19 +30,19 @@ impl Change {
     /// Returns the key and the change for a command; `None` if it is not a read-modify-write command.
     pub(super) fn of<'a>(name: &str, arguments: &[&'a str]) -> Result<Option<(&'a str, Change)>, Reply> {
         let (key, rule): (&str, Rule) = match (name, arguments) {
-            ("SET", [key, new, options @ ..]) if !options.is_empty() => (key, set(new, options)?),
+            ("SET", [key, new, options @ ..]) if !options.is_empty() => (key, set(storable(new)?, options)?),
             ("SETNX", [key, new]) => {
-                let new = limited_value(new)?;
+                let new = storable(new)?;
                 let rule = move |old: &str| match old {
                     "" => (Reply::Number(1), Some(new.clone())),
                     _ => (Reply::Number(0), None),
                 };
                 (key, Arc::new(rule))
             }
-            ("GETSET", [key, new]) => (key, set(new, &["GET"])?),
-            ("GETDEL", [key]) => (key, set("", &["XX", "GET"])?),
-            ("DEL", [key]) => (key, Arc::new(delete)),
-            ("APPEND", [key, more]) => (key, append(limited_value(more)?)),
+            ("GETSET", [key, new]) => (key, set(storable(new)?, &["GET"])?),
+            ("GETDEL", [key]) => (key, set(String::new(), &["XX", "GET"])?),
+            ("DEL" | "UNLINK", [key]) => (key, Arc::new(delete)),
+            ("APPEND", [key, more]) => (key, append(storable(more)?)),
             ("INCR", [key]) => (key, add(1)),
             ("DECR", [key]) => (key, add(-1)),
             ("INCRBY", [key, by]) => (key, add(integer(by)?)),
@@ -52,15 +52,12 @@ impl Change {
             }
             _ => return Ok(None),
         };
-        Ok(Some((
-            key,
-            Change { rule, grows: !matches!(name, "DEL" | "GETDEL") && arguments.get(1) != Some(&"") },
-        )))
+        Ok(Some((key, Change { rule, grows: !matches!(name, "DEL" | "UNLINK" | "GETDEL") })))
     }
 }
 
 /// `SET` with options.
-fn set(new: &str, options: &[&str]) -> Result<Rule, Reply> {
+fn set(new: String, options: &[&str]) -> Result<Rule, Reply> {
     let options: Vec<String> = options.iter().map(|option| option.to_uppercase()).collect();
     if options.iter().any(|option| TIMES.contains(&&**option)) {
         return Err(Reply::error(NO_EXPIRY));
@@ -70,7 +67,6 @@ fn set(new: &str, options: &[&str]) -> Result<Rule, Reply> {
     if if_missing && if_present || options.iter().any(|option| !OPTIONS.contains(&&**option)) {
         return Err(Reply::error("syntax error"));
     }
-    let new = limited_value(new)?;
     Ok(Arc::new(move |old| {
         let is_set = if old.is_empty() { !if_present } else { !if_missing };
         let reply = match is_set {
@@ -117,8 +113,4 @@ fn add(by: i64) -> Rule {
 fn integer(text: &str) -> Result<i64, Reply> {
     let number = text.parse().ok().filter(|number: &i64| number.to_string() == text);
     number.ok_or_else(|| Reply::error(NO_INTEGER))
-}
-
-fn limited_value(value: &str) -> Result<String, Reply> {
-    limited("value", value, VALUE_BYTES_MAX)
 }

@@ -2,6 +2,8 @@
 
 use std::io::{self, Write};
 
+use super::request::VALUE_BYTES_MAX;
+
 /// The protocol version that a client speaks: RESP2 initially, RESP3 on request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Version {
@@ -74,6 +76,18 @@ fn write_bulk(to: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
 /// The reply for a value: nil if it is empty.
 pub(super) fn text_or_nothing(value: String) -> Reply {
     if value.is_empty() { Reply::Nothing } else { Reply::Text(value) }
+}
+
+/// Returns a value for one of Redis's own commands to store. An empty one is refused: Redis would keep the key, but here
+/// it would be missing, so that a second `SETNX` could win too.
+pub(super) fn storable(value: &str) -> Result<String, Reply> {
+    if value.is_empty() {
+        return Err(Reply::error(
+            "an empty value cannot be stored, because this store treats it as a missing key; to delete the key, use DEL or \
+             LAB.DEL",
+        ));
+    }
+    limited("value", value, VALUE_BYTES_MAX)
 }
 
 /// Returns `text`, or an error reply if it has more than `most` bytes.

@@ -31,12 +31,11 @@ pub(super) fn refusal(name: &str, arguments: usize) -> Option<Reply> {
         }
         "KEYS" | "SCAN" | "DBSIZE" | "RANDOMKEY" => NO_SCANS.into(),
         "FLUSHALL" | "FLUSHDB" => NO_FLUSH.into(),
-        "DEL" | "EXISTS" if arguments > 1 => several_keys(&format!("one {name} per key")),
+        "DEL" | "UNLINK" | "EXISTS" if arguments > 1 => several_keys(&format!("one {name} per key")),
         "MGET" => several_keys("one GET per key"),
         "MSET" => several_keys("one SET per key"),
         "MSETNX" => several_keys("one SETNX per key"),
         "RENAME" | "RENAMENX" | "COPY" => several_keys("GET, SET and DEL"),
-        "UNLINK" => "UNLINK is not supported, because nothing is deleted in the background; use DEL".into(),
         "WATCH" | "UNWATCH" => "transactions are not supported; use LAB.SWAP key expected new".into(),
         _ => return None,
     }))

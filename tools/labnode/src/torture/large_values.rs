@@ -179,7 +179,7 @@ fn unpadded(value: &str) -> String {
 
 fn empty(load: &Workload, server: usize, key: &str) {
     // If this fails, snapshots are merely less frequent.
-    _ = Connection::ask(load.servers[server], &["SET", key, ""]);
+    _ = Connection::ask(load.servers[server], &["LAB.DEL", key]);
 }
 
 #[cfg(test)]

@@ -96,7 +96,9 @@ fn changes_depend_on_the_value_and_answer_as_redis_does() {
         ("GET a", "nil"),
         ("APPEND b four", ":4"),
         ("APPEND b teen", ":8"),
-        ("APPEND b ''", ":8"),
+        ("SET gone soon", "+OK"),
+        ("UNLINK gone", ":1"),
+        ("UNLINK gone", ":0"),
         ("GET b", "\"fourteen\""),
         ("INCR b", NO_INTEGER),
         ("INCR n", ":1"),
@@ -117,6 +119,10 @@ fn changes_depend_on_the_value_and_answer_as_redis_does() {
         ("LAB.SWAP s two three", "\"one\""),
         ("LAB.SWAP s one two", "\"one\""),
         ("GET s", "\"two\""),
+        ("LAB.SWAP s two ''", "\"two\""),
+        ("SETNX s three", ":1"),
+        ("LAB.DEL s", "+OK"),
+        ("EXISTS s", ":0"),
     ] {
         assert_eq!(client.ask(command), reply, "{command}");
     }
@@ -201,6 +207,12 @@ fn what_the_store_lacks_is_refused_with_a_reason_and_an_alternative() {
         (&["FLUSHALL", "FLUSHDB"], "cannot list its keys", "DEL for each key"),
         (&["DEL a b", "EXISTS a b", "MGET a b", "MSET a 1 b 2"], "atomically", " per key"),
         (&["SET a \"\\x80\\x05\""], "must be UTF-8", "Base64"),
+        // Otherwise, two clients could both take a lock with SETNX.
+        (
+            &["SET a ''", "SETNX lock ''", "SET lock '' NX", "GETSET a ''", "APPEND b ''"],
+            "an empty value",
+            "LAB.DEL",
+        ),
         (&["LPUSH a b"], "unknown command 'LPUSH'", "GET, SET, DEL, "),
     ] {
         for command in commands {
