@@ -6,6 +6,8 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use labrpc::rng;
+use rustix::fs::{Mode, chmod};
+use rustix::process::umask;
 
 use super::description::{Description, Membership, Unreadable};
 use crate::console::suggest::command;
@@ -33,8 +35,11 @@ pub(super) struct Folder {
 impl Folder {
     /// Opens a cluster's folder. If it contains no cluster, creates one with `servers` servers.
     pub(super) fn open(path: &Path, servers: Option<usize>) -> Result<Folder, Error> {
+        // The servers inherit this, so nothing that the cluster writes can be read by another user.
+        umask(Mode::RWXG | Mode::RWXO);
         create_folder(path).map_err(|error| Error::file("create", path, &error))?;
         let lock = lock(path)?;
+        close_server_folders(path);
         let description = match read(path)? {
             Some(found) if servers.is_none_or(|servers| servers == found.current().members.len()) => found,
             Some(found) => {
@@ -313,6 +318,16 @@ fn membership_from_files(folder: &Path) -> Membership {
         members: (0..IDS).filter(is_member).collect(),
         next: last.map_or(0, |last| last + 1),
         change: None,
+    }
+}
+
+/// Keeps other users out of the servers' existing folders, such as those that were restored from a backup.
+fn close_server_folders(cluster: &Path) {
+    for entry in fs::read_dir(cluster).into_iter().flatten().flatten() {
+        if entry.path().join("server.json").is_file() {
+            // Some file systems have no permissions.
+            _ = chmod(entry.path(), Mode::RWXU);
+        }
     }
 }
 

@@ -23,6 +23,7 @@ use crate::membership::{IDS, StepRequest};
 use crate::node::Addresses;
 use crate::node::supervision::Request;
 use crate::os::program::Program;
+use crate::rpc::Secret;
 
 /// The timeout and the polling interval of [`Cluster::act`]. A starting server reads and verifies all of its data.
 const ACT_TIME: Duration = Duration::from_secs(300);
@@ -37,6 +38,8 @@ pub(crate) struct Cluster {
     /// Listens on the supervisor's port, which reserves the whole port range for this cluster.
     pub(super) claim: TcpListener,
     program: Program,
+    /// The digits of the secret with which the servers keep other users away from their peer ports.
+    pub(crate) secret: String,
     /// The options that all servers get.
     pub(crate) options: Vec<&'static str>,
     /// Whether servers that start from now on take part in membership changes. The code must have passed the probe.
@@ -67,6 +70,7 @@ impl Cluster {
             ports,
             claim,
             program,
+            secret: Secret::generate()?,
             options: Vec::new(),
             is_reconfigurable: false,
             log: Arc::new(drop),
@@ -172,6 +176,7 @@ impl Cluster {
 
     fn command(&self, server: usize) -> Result<Command, Error> {
         let mut command = self.program.command()?;
+        command.env(Secret::VARIABLE, &self.secret);
         command.args(["node", "--id", &server.to_string(), "--peers", &self.peers(), "--supervised"]);
         command.args(["--clients", &self.address(server).to_string(), "--cluster", self.name()]);
         command.arg("--data").arg(self.folder_of(server)).args(&self.options);

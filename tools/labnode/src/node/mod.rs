@@ -108,7 +108,11 @@ impl NodeArguments {
 
     /// The server's network. Outgoing messages wait for `durable`.
     pub(crate) fn network(&self, durable: Durable) -> Result<Arc<Network>, Error> {
-        let secret = self.secret.as_deref().map(Secret::read).transpose()?;
+        let secret = match &self.secret {
+            Some(file) => Some(Secret::read(file)?),
+            None if self.supervised => Secret::inherited(),
+            None => None,
+        };
         let cut = Mutex::new(self.cut.iter().copied().collect());
         Ok(Arc::new(Network { secret, cut, durable, ..Network::new(&self.cluster, self.id) }))
     }

@@ -2,13 +2,14 @@
 //!
 //! `request.rs` and `reply.rs` implement the protocol, and `commands.rs` the commands. `read_modify_write.rs` defines
 //! the commands that depend on the old value, and `coalesce.rs` executes them. `info.rs` describes the server, and
-//! `unsupported.rs` explains what it lacks. `socket.rs` queues pipelined requests, `connection.rs` decides which may
+//! `unsupported.rs` explains what it lacks. `guard.rs` refuses other users. `socket.rs` queues pipelined requests, `connection.rs` decides which may
 //! overlap, `parking.rs` times them out, and `thread_pool.rs` provides the threads. The student's clients execute the
 //! operations: see `service/clients.rs`.
 
 mod coalesce;
 mod commands;
 mod connection;
+mod guard;
 mod info;
 mod parking;
 mod read_modify_write;
@@ -26,13 +27,14 @@ use parking_lot::Mutex;
 
 use self::coalesce::Coalescer;
 use self::connection::{Connection, Service};
+pub(crate) use self::guard::Guard;
 use self::thread_pool::ThreadPool;
 use crate::node::Node;
 use crate::os::accept::accept_each;
 use crate::os::open_files::CONNECTIONS_MAX;
 
-/// Starts serving clients in the background.
-pub(crate) fn listen(listener: TcpListener, node: Arc<Node>) {
+/// Starts serving clients in the background: those that the `guard` admits, or all.
+pub(crate) fn listen(listener: TcpListener, node: Arc<Node>, guard: Option<Guard>) {
     let service = Arc::new(Service {
         node,
         threads: ThreadPool::new(),
@@ -54,6 +56,9 @@ pub(crate) fn listen(listener: TcpListener, node: Arc<Node>) {
         format!("-ERR this server cannot accept any more connections: its limit is {most}{advice}\r\n").into()
     };
     accept_each("client", listener, most, full, move |stream, permit| {
+        if guard.as_ref().is_some_and(|guard| !guard.admits(&stream)) {
+            return;
+        }
         match Connection::new(&service, stream, permit) {
             Ok(connection) => connection.serve(Vec::new()),
             Err(error) => tracing::info!(%error, "a client disconnected"),

@@ -1,6 +1,7 @@
 //! The pre-shared key with which servers authenticate each other.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::Read;
 use std::path::Path;
 
 use crate::error::Error;
@@ -9,19 +10,38 @@ use crate::error::Error;
 pub(crate) struct Secret(pub(super) [u8; 32]);
 
 impl Secret {
+    /// The environment variable in which a supervisor passes the secret on. Other users can read a process's arguments,
+    /// but not its environment.
+    pub(crate) const VARIABLE: &str = "LABNODE_SECRET";
+
+    /// The digits of a new secret.
+    pub(crate) fn generate() -> Result<String, Error> {
+        let mut bytes = [0; 32];
+        let read = File::open("/dev/urandom").and_then(|mut random| random.read_exact(&mut bytes));
+        read.map_err(Error::cannot("generate the servers' secret"))?;
+        Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
+    }
+
+    /// The secret that this process's supervisor has passed on.
+    pub(crate) fn inherited() -> Option<Secret> {
+        Secret::parse(&std::env::var(Secret::VARIABLE).ok()?)
+    }
+
     /// Reads a secret of 64 hexadecimal digits.
     pub(crate) fn read(file: &Path) -> Result<Secret, Error> {
         let text = fs::read_to_string(file).map_err(|error| Error::file("read", file, &error))?;
-        let digits: Option<Vec<u8>> = text.trim().chars().map(|c| Some(c.to_digit(16)? as u8)).collect();
-        let bytes: Option<Vec<u8>> = digits.map(|digits| {
-            digits.chunks(2).map(|pair| pair.iter().fold(0, |byte, digit| byte << 4 | digit)).collect()
-        });
-        let secret = bytes.filter(|_| text.trim().len() == 64).and_then(|bytes| bytes.try_into().ok());
-        secret.map(Secret).ok_or_else(|| {
+        Secret::parse(text.trim()).ok_or_else(|| {
             Error::usage(format!(
                 "{} must contain 64 hexadecimal digits; generate them with `openssl rand -hex 32`",
                 file.display()
             ))
         })
+    }
+
+    fn parse(text: &str) -> Option<Secret> {
+        let digits: Vec<u8> =
+            text.chars().map(|digit| Some(digit.to_digit(16)? as u8)).collect::<Option<_>>()?;
+        let bytes: Vec<u8> = digits.chunks_exact(2).map(|pair| pair[0] << 4 | pair[1]).collect();
+        if digits.len() == 64 { bytes.try_into().ok().map(Secret) } else { None }
     }
 }

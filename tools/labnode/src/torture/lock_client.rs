@@ -17,7 +17,7 @@ use super::resource::Numbers;
 use crate::console::print::put;
 use crate::error::{Error, PASSED};
 use crate::node::supervision::end_with_supervisor;
-use crate::rpc::{Network, Remote};
+use crate::rpc::{Network, Remote, Secret};
 use crate::service::optional_ops::{self, Swaps, Unimplemented};
 
 /// How long a holder may go without renewing its lease before another client takes over the lock. An election takes
@@ -70,7 +70,8 @@ pub(crate) fn run(arguments: &HolderArguments) -> Result<u8, Error> {
     ClockStop::allow(false);
     let peers = &arguments.peers;
     // No server has this ID, so partitions never affect this client.
-    let network = Arc::new(Network::new(&arguments.cluster, peers.len()));
+    let network =
+        Arc::new(Network { secret: Secret::inherited(), ..Network::new(&arguments.cluster, peers.len()) });
     let way = |(server, address): (usize, &SocketAddr)| -> Arc<dyn Transport> {
         Arc::new(Remote::new(network.clone(), server, *address))
     };

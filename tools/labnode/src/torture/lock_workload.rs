@@ -17,6 +17,7 @@ use super::workload::RECOVERY_TIME;
 use crate::cluster::Cluster;
 use crate::console::print::put;
 use crate::error::Error;
+use crate::rpc::Secret;
 use crate::service::optional_ops::{self, Unimplemented};
 
 /// The number of lock clients.
@@ -59,6 +60,7 @@ impl LockWorkload {
         let program = std::env::current_exe().map_err(Error::cannot("find this program"))?;
         for _ in 0..HOLDERS {
             let mut command = Command::new(&program);
+            command.env(Secret::VARIABLE, &cluster.secret);
             command.args(["holder", "--cluster", cluster.name(), "--peers", &cluster.peers()]);
             let started = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
             let mut holder = started.map_err(Error::cannot("start a lock client"))?;
