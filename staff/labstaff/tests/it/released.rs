@@ -171,7 +171,7 @@ fn results_without_hashes_keep_their_late_days_and_get_a_notice() {
         assert!(said(&["export", "csv", out]).contains("ann,graded,0,1,1,\"100 % off"));
     }
     let other = lab(&["grade", path(&workspace().join("staff/released/class")), "2b", "--out", out]);
-    assert!(String::from_utf8_lossy(&other.stderr).contains("late days for other tests"), "{other:?}");
+    assert!(String::from_utf8_lossy(&other.stderr).contains("results of other tests"), "{other:?}");
 }
 
 /// The folder is from commit 5690639b.

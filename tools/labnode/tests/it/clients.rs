@@ -30,7 +30,7 @@ fn the_store_answers_in_the_words_of_redis() {
         ("CLIENT GETNAME", "nil"),
         ("CLIENT SETNAME me", "+OK"),
         ("CLIENT GETNAME", "\"me\""),
-        ("COMMAND COUNT", ":24"),
+        ("COMMAND COUNT", ":26"),
         ("SET kept one KEEPTTL", "+OK"),
         ("SET kept two keepttl GET", "\"one\""),
         ("COMMAND DOCS", "[]"),

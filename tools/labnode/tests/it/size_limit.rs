@@ -104,7 +104,9 @@ fn fill(servers: &Servers, server: usize, prefix: &str, bytes: usize) -> Vec<Str
 
 fn empty(servers: &Servers, server: usize, keys: &[String]) {
     let mut client = servers.connect(server);
-    keys.iter().for_each(|key| assert_eq!(set(&mut client, key, 0), "+OK"));
+    for key in keys {
+        assert_eq!(client.ask(&format!("LAB.DEL {key}")), "+OK");
+    }
 }
 
 #[test]

@@ -4,6 +4,8 @@
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, Shutdown, TcpStream};
+use std::os::unix::fs::PermissionsExt;
+use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
@@ -11,13 +13,23 @@ use std::time::Duration;
 use labrpc::codec::encode;
 use labrpc::{Purpose, Stream};
 
-use crate::common::Cluster;
+use crate::common::{Cluster, LABNODE, Ports, wait_until};
 
 /// The total number of inputs across both ports.
 const INPUTS: u64 = 10_000;
 
 /// How much memory a server may use afterwards, in kilobytes.
 const MEMORY_MAX: u64 = 200_000;
+
+/// A process that ends with the test.
+struct Killed(Child);
+
+impl Drop for Killed {
+    fn drop(&mut self) {
+        _ = self.0.kill();
+        _ = self.0.wait();
+    }
+}
 
 /// Sends bytes and reads the reply, until the server closes the connection or stops responding.
 fn send(port: u16, bytes: &[u8]) {
@@ -99,6 +111,14 @@ fn ten_thousand_hostile_inputs_disturb_nobody() {
     let description = fs::read(cluster.folder.path().join("cluster.json")).unwrap();
     let description: serde_json::Value = serde_json::from_slice(&description).unwrap();
     let name = description["name"].as_str().unwrap();
+    // A cluster's servers have a secret, so only one without it parses what follows the greeting.
+    let ports = Ports::reserve();
+    let data = tempfile::tempdir().unwrap();
+    let mut node = Command::new(LABNODE);
+    node.args(ports.node(0, 3)).args(["--cluster", name, "--data"]).arg(data.path());
+    let mut open = Killed(node.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
+    let open_port = ports.for_clients(0) + 3;
+    wait_until("the server listens", || TcpStream::connect((Ipv4Addr::LOCALHOST, open_port)).is_ok());
     let is_over = AtomicBool::new(false);
     thread::scope(|scope| {
         let beside = scope.spawn(|| {
@@ -115,8 +135,9 @@ fn ten_thousand_hostile_inputs_disturb_nobody() {
                 scope.spawn(move || {
                     let random = &mut Stream::new(stranger, Purpose::Workload, 0);
                     for input in 0..INPUTS / 4 {
-                        match input % 2 {
-                            0 => send(port, &for_clients_port(random)),
+                        match input % 8 {
+                            0..4 => send(port, &for_clients_port(random)),
+                            4..7 => send(open_port, &for_peers_port(random, name)),
                             _ => send(port + 50, &for_peers_port(random, name)),
                         }
                     }
@@ -128,7 +149,8 @@ fn ten_thousand_hostile_inputs_disturb_nobody() {
         beside.join().unwrap();
     });
     assert_eq!(cluster.processes(), processes, "no server has ended");
-    for process in processes {
+    assert!(open.0.try_wait().unwrap().is_none(), "the server without a secret has ended");
+    for process in processes.into_iter().chain([open.0.id()]) {
         let used = memory(process);
         eprintln!("process {process} uses {used} kB");
         assert!(used < MEMORY_MAX, "process {process} uses {used} kB");
@@ -136,4 +158,14 @@ fn ten_thousand_hostile_inputs_disturb_nobody() {
     // Server 0 holds nothing against the server whose name the strangers used.
     cluster.obeyed(&["kill", "1"]);
     cluster.obeyed(&["start", "1"]);
+}
+
+#[test]
+fn other_users_cannot_read_a_clusters_data() {
+    let cluster = Cluster::start(&[]);
+    assert_eq!(cluster.connect(0).ask("SET a one"), "+OK");
+    for entry in fs::read_dir(cluster.folder.path()).unwrap() {
+        let path = entry.unwrap().path();
+        assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o077, 0, "{}", path.display());
+    }
 }

@@ -154,7 +154,11 @@ fn archives_are_recognized_by_their_content() {
 #[test]
 fn a_lab_that_is_not_due_is_reported_unless_it_was_named() {
     let course = ann_and_bob();
-    let summary = |stages| course.grade(stages).and_then(|_| course.fill("")).unwrap().1;
+    let summary = |stages| {
+        std::fs::remove_dir_all(course.path("out")).unwrap();
+        course.grade(stages).unwrap();
+        course.fill("").unwrap().1
+    };
     let warning = summary("");
     assert!(
         warning.contains("has not started lab 3,") && warning.contains(" 2a 2b 2c 2d --out "),
@@ -165,7 +169,7 @@ fn a_lab_that_is_not_due_is_reported_unless_it_was_named() {
 
 #[test]
 fn a_result_for_other_files_or_other_tests_is_missing() {
-    for (bob, tests) in [(&b"1"[..], "2a"), (PERFECT, "2a::vote_table"), (PERFECT, "2a --hidden-seeds 0")] {
+    for (bob, tests) in [(&b"1"[..], "2a"), (PERFECT, "2a --seeds 3"), (PERFECT, "2a --hidden-seeds 0")] {
         let course = ann_and_bob();
         course.hand_in(&[("bob/raft.rs", bob)]);
         course.grade(&format!("{tests} --shard 1/2")).unwrap();
@@ -183,7 +187,7 @@ fn late_days_apply_to_all_shards_but_not_to_other_tests() {
     course.write("late.csv", "name,days_late\nbob,5\n");
     course.grade("2a --shard 1/2 --metadata @late.csv").unwrap();
     course.collect(None).unwrap();
-    assert_refused(course.grade("2b"), "name a new folder");
+    assert_refused(course.grade("2b"), "Name a new folder");
     assert_filled(&course, "", "100|50|", "2 filled");
     course.grade("2A --seeds 3").unwrap();
     assert_filled(&course, "", "100|50|", "2 filled");
@@ -241,16 +245,14 @@ fn a_german_moodle_needs_no_options() {
     course
         .collect(Some("Vollständiger Name,E-Mail-Adresse,days_late\nJörg Müller,jm@example.org,5\n"))
         .unwrap();
-    let sheet = |one, other| {
-        format!(
-            "ID;Vollständiger Name;Bewertung;Bestwertung\nTeilnehmer/in101;Jörg Müller;{one};20,00\n\
-                 Teilnehmer/in102;;{other};20,00\n"
-        )
-    };
-    course.write("sheet.csv", &sheet("", ""));
+    course.write(
+        "sheet.csv",
+        "ID;Vollständiger Name;Bewertung;Bestwertung;Zuletzt geändert (Bewertung)\n\
+         Teilnehmer/in101;Jörg Müller;;20,00;-\nTeilnehmer/in102;;;20,00;-\n",
+    );
     assert_eq!(
         course.export("canvas", "--gradebook @sheet.csv --column Bewertung").unwrap().0,
-        sheet("10", "20")
+        "ID;Vollständiger Name;Bewertung;Zuletzt geändert (Bewertung)\nTeilnehmer/in101;Jörg Müller;10;-\nTeilnehmer/in102;;20;-\n"
     );
 }
 

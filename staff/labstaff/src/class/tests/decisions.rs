@@ -53,9 +53,9 @@ fn an_assignment_keeps_its_policy_until_it_is_updated() {
 }
 
 #[test]
-fn another_assignment_in_the_same_folder_takes_the_catalogues_policy() {
+fn another_assignment_in_a_folder_without_results_takes_the_catalogues_policy() {
     let mut course = course();
-    course.grade(TESTS).unwrap();
+    course.grade_until(0, TESTS).unwrap_err();
     course.catalog.policy.percent_per_late_day = 33;
     course.grade("2b").unwrap();
     assert_eq!(result(&course, "class-decisions")["policy"]["percent_per_late_day"], 33);

@@ -106,16 +106,14 @@ fn a_system_that_shows_results_at_once_gets_no_hidden_seed_or_report() {
             failed["seeds"] = serde_json::json!([{ "seed": seed, "passed": false }]);
         }
         course.write("out/betabo_102_9002.json", &edited.to_string());
-        for format in ["prairielearn", "classroom50"] {
-            let shows = |option| {
-                course.export(format, &format!("betabo_102_9002 {option}")).unwrap().0.contains("the secret")
-            };
-            assert_eq!(
-                [shows(""), shows("--reveal-hidden")],
-                [!is_withheld, true],
-                "{format} {is_hidden} {seed}"
-            );
-        }
+        let shows = |option| {
+            course
+                .export("prairielearn", &format!("betabo_102_9002 {option}"))
+                .unwrap()
+                .0
+                .contains("the secret")
+        };
+        assert_eq!([shows(""), shows("--reveal-hidden")], [!is_withheld, true], "{is_hidden} {seed}");
     }
 }
 

@@ -97,7 +97,7 @@ fn released_results_are_replaced_with_only_the_diagrams_that_they_list() {
         course.write("out/ann/mine.html", "my notes");
         course.write("late.csv", "name,days_late\n");
         course.hand_in(&[("ann/raft.rs", PERFECT)]);
-        course.grade("2a --fresh --metadata @late.csv").unwrap();
+        course.grade("2a::vote_table --fresh --metadata @late.csv").unwrap();
         let current = Vec::from_iter(files(&course).into_iter().filter(|name| !name.contains("results/bob")));
         assert_eq!(
             current,

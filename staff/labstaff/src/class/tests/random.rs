@@ -268,7 +268,7 @@ fn check(system: System) {
         let rng = &mut Xoshiro256PlusPlus::seed_from_u64(seed);
         let (class, course) = (random_class(seed % 5 == 0, rng), Course::new());
         download(system, &class, &course, true, rng.clone());
-        course.grade(if seed % 3 == 0 { "2a::vote_table" } else { "2a" }).unwrap();
+        course.grade(if seed % 3 == 0 { "2a --seeds 1" } else { "2a" }).unwrap();
         download(system, &class, &course, false, rng.clone());
         regrade(&course, rng);
         let is_due = |student: &Student| student.has_submitted && is_identifiable(system, student, &class);
