@@ -235,13 +235,15 @@ impl<'a> Grader<'a> {
             // The submission may have filled the disk, or damaged what was built.
             checked = self.tree.discard_what_was_built().and_then(|()| self.try_reference(tests, &died));
         }
-        checked.map_err(|error| match error {
-            Error::Interrupted(_) => error,
-            _ => Error::Kit(folded(&format!(
-                "this machine cannot grade the reference either, so the submission got no score. Free some disk space or \
-                 memory, and repeat the command.\n{error}"
-            ))),
-        })
+        let cause = match checked {
+            Ok(()) | Err(Error::Interrupted(_)) => return checked,
+            Err(Error::CompilerEnded { text, .. }) => text,
+            Err(error) => error.to_string(),
+        };
+        Err(Error::Kit(folded(&format!(
+            "this machine cannot grade the reference either, so the submission got no score. Free some disk space or \
+             memory, and repeat the command.\nThe cause: {cause}"
+        ))))
     }
 
     /// Builds the reference for `tests`, and runs it on those that have `died`.
