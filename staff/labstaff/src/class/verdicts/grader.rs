@@ -191,7 +191,6 @@ impl<'a> Grader<'a> {
         code: Code,
         plan: &'a Plan,
         secret: Secret,
-        permission: Permission<'a>,
     ) -> Grader<'a> {
         Grader {
             catalog,
@@ -202,9 +201,13 @@ impl<'a> Grader<'a> {
             code,
             plan,
             secret,
-            permission,
+            permission: Permission::default(),
             place: None,
         }
+    }
+
+    pub(crate) fn permitting(self, permission: Permission<'a>) -> Grader<'a> {
+        Grader { permission, ..self }
     }
 
     fn outcome(&self, submission: &Submission, credit: Credit) -> Result<SubmissionOutcome, Error> {

@@ -59,8 +59,8 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
     let Class { plan, out, code, .. } = &class;
     let secret = Secret::of(out.path(), arguments.secret.as_deref(), plan.seed_derivation)?;
     let tree = WorkTree::of(kit, &class.left_out)?;
-    let mut grader =
-        Grader::new(catalog, kit, tree, class.tests.clone(), *code, plan, secret, arguments.permission());
+    let mut grader = Grader::new(catalog, kit, tree, class.tests.clone(), *code, plan, secret)
+        .permitting(arguments.permission());
     match class.grade(&mut grader)? {
         Some((plan, reports)) => results::print(catalog, out.path(), &reports, &plan, arguments.json),
         None => Ok(()),

@@ -89,7 +89,8 @@ pub(crate) fn run(
     let is_asked = |test: &&Test| students.stages.iter().any(|stage| stage.id == test.stage());
     let (built, plan) = (tests.iter().copied().filter(is_asked).collect(), Plan::default());
     let permission = Permission { without: &[], allows_unsandboxed: arguments.allow_unsandboxed };
-    let grader = Grader::new(catalog, kit, tree, built, students.code, &plan, secret.clone(), permission);
+    let grader =
+        Grader::new(catalog, kit, tree, built, students.code, &plan, secret.clone()).permitting(permission);
     let mut writer = Writer { catalog, students: &students, grader, tests, secret, out: Folder::new(&out) };
 
     let (count, mut complete) = (students.submissions.len(), 0);
