@@ -17,7 +17,6 @@ use crate::{os, students};
 const OLDEST_RUST: (u32, u32) = (1, 89);
 
 /// The disk space needed to build everything, in bytes.
-#[cfg(unix)]
 const SPACE_NEEDED: u64 = 2 << 30;
 
 /// A folder that exists only in the staff kit.
