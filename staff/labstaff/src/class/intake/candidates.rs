@@ -107,7 +107,8 @@ impl<'a> Candidate<'a> {
             .map(|(inner, path)| (format!("{module}/{inner}"), path))
             .filter(|(destination, _)| is_graded(destination))
             .collect();
-        let (hash, text) = (&sources[main].hash, decode_lossily(sources[main].content));
+        let hash = &sources[main].hash;
+        let text = decode_lossily(sources[main].content);
         let is_declared = |path: &&str| {
             let child = path[folder.len()..].split(['/', '.']).next().unwrap_or_default();
             text.contains(&format!("mod {child};"))
@@ -157,7 +158,8 @@ pub(super) fn versions_by_content(
 
 /// How a skeleton's public structs and their trait implementations begin, as in `impl RaftServer for Raft`.
 fn declarations(skeleton: &[u8]) -> Vec<String> {
-    let (text, structs) = (decode_lossily(skeleton), structs(skeleton));
+    let text = decode_lossily(skeleton);
+    let structs = structs(skeleton);
     let headers =
         text.lines().filter(|line| line.starts_with("impl ")).map(|line| line.trim_end_matches([' ', '{']));
     let implementations =
