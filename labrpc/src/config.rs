@@ -17,7 +17,7 @@ pub struct Config {
     pub time_limit: Duration,
     /// Fails the run after this many operations, such as lock acquisitions and sends.
     pub step_limit: u64,
-    /// How much of the run is recorded. Recording does not change the run.
+    /// How much of the run is recorded. Only a recorded run evaluates the arguments of `tracing` events.
     pub record: Recording,
     /// How long a call to an unreachable server takes to return.
     pub unreachable: Range<Duration>,
@@ -47,6 +47,8 @@ pub struct Config {
     ///
     /// [`LEFT_BEHIND_MAX`]: crate::constants::LEFT_BEHIND_MAX
     pub leaves_threads: bool,
+    /// The `tracing` events, each as `file:line`, whose arguments are not evaluated even in a recorded run.
+    pub muted_log_lines: Vec<String>,
 }
 
 impl Config {
@@ -65,6 +67,7 @@ impl Config {
             stuck_after: STUCK_AFTER,
             allow_unwritten: false,
             leaves_threads: false,
+            muted_log_lines: Vec::new(),
         }
     }
 

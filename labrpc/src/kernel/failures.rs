@@ -224,6 +224,12 @@ pub(crate) fn install_panic_hook() {
     });
 }
 
+/// The source line of the panic that this simulated thread has just caught. The run then forgets that panic.
+pub fn take_caught_panic() -> Option<String> {
+    let (place, _) = current()?.termination.panicked.take()?;
+    Some(place.line)
+}
+
 fn message_of(payload: &(dyn Any + Send)) -> String {
     let text = payload.downcast_ref::<&str>().map(|text| (*text).to_owned());
     text.or_else(|| payload.downcast_ref::<String>().cloned()).unwrap_or_else(|| "(no message)".into())

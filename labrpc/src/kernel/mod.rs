@@ -52,6 +52,7 @@ use crate::warning::{Warning, WarningKind};
 use crate::watcher::Watcher;
 
 pub(crate) use self::failures::install_panic_hook;
+pub use self::failures::take_caught_panic;
 pub(crate) use self::node_model::{NodeModel, StallPoint};
 pub(crate) use self::progress::ProgressCounter;
 pub(crate) use self::running::Mode;

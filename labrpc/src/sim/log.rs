@@ -5,23 +5,27 @@
 //! the terminal.
 
 use std::fmt::{Debug, Write as _};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
+use parking_lot::Mutex;
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
-use tracing::subscriber::{self, DefaultGuard, NoSubscriber};
+use tracing::subscriber::{self, DefaultGuard, Interest, NoSubscriber};
 use tracing::{Dispatch, Metadata, Subscriber};
 
 use super::{Sim, here};
 use crate::record::What;
 
-/// Writes this OS thread's `tracing` events to the trace until the guard is dropped.
-pub(super) fn listen() -> DefaultGuard {
+/// The events whose arguments are being evaluated or formatted, oldest first.
+pub(super) type OpenLines = Arc<Mutex<Vec<String>>>;
+
+/// Writes this OS thread's `tracing` events to the trace, except the `muted` ones, until the guard is dropped.
+pub(super) fn listen(muted: &[String], open: &OpenLines) -> DefaultGuard {
     // While a process has only one subscriber, `tracing` lets the first OS thread that reaches an event decide for all
     // threads whether it is enabled. A second one makes it ask each thread.
     static SECOND: OnceLock<Dispatch> = OnceLock::new();
     SECOND.get_or_init(|| Dispatch::new(NoSubscriber::new()));
-    subscriber::set_default(Listener)
+    subscriber::set_default(Listener { muted: muted.to_vec(), open: open.clone() })
 }
 
 impl Sim {
@@ -52,11 +56,32 @@ impl Sim {
 }
 
 /// Receives events and ignores spans.
-struct Listener;
+struct Listener {
+    muted: Vec<String>,
+    open: OpenLines,
+}
+
+fn line_of(metadata: &Metadata<'_>) -> String {
+    format!(
+        "{}:{}",
+        metadata.file().unwrap_or_default().replace('\\', "/"),
+        metadata.line().unwrap_or_default()
+    )
+}
 
 impl Subscriber for Listener {
+    fn register_callsite(&self, _metadata: &Metadata<'_>) -> Interest {
+        // `enabled` is then called before each evaluation of an event's arguments.
+        Interest::sometimes()
+    }
+
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        metadata.is_event()
+        let line = line_of(metadata);
+        let is_enabled = metadata.is_event() && !self.muted.contains(&line);
+        if is_enabled {
+            self.open.lock().push(line);
+        }
+        is_enabled
     }
 
     fn new_span(&self, _span: &Attributes<'_>) -> Id {
@@ -72,6 +97,11 @@ impl Subscriber for Listener {
         let mut line = Line(format!("{}:", event.metadata().level()));
         event.record(&mut line);
         sim.note_output(&line.0);
+        let finished = line_of(event.metadata());
+        let mut open = self.open.lock();
+        if let Some(index) = open.iter().rposition(|line| *line == finished) {
+            open.remove(index);
+        }
     }
 
     fn enter(&self, _span: &Id) {}
@@ -101,7 +131,7 @@ mod tests {
     #[test]
     fn a_thread_that_is_not_recorded_does_not_disable_an_event() {
         let is_enabled = || tracing::event_enabled!(tracing::Level::INFO);
-        let _guard = super::listen();
+        let _guard = super::listen(&[], &Default::default());
         assert!(!std::thread::spawn(is_enabled).join().unwrap());
         assert!(is_enabled());
     }

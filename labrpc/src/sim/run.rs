@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use super::log::listen;
+use super::log::{OpenLines, listen};
 use super::{Sim, World, here, is_std_seeded};
 use crate::config::{Config, Recording};
 use crate::failure::{Cause, Failure};
@@ -60,6 +60,8 @@ pub struct Diagnostics {
     pub paused: Vec<NodeId>,
     /// What the run did that would not work on real threads: the first case of each kind.
     pub warnings: Vec<Warning>,
+    /// The last `tracing` event, as `file:line`, whose arguments panicked or never returned.
+    pub unfinished_log_line: Option<String>,
 }
 
 /// A run that holds more memory than this, in bytes, unwinds all its threads at the end, so that it leaks none.
@@ -129,7 +131,8 @@ fn run_here<T: Send + 'static>(
     let watched = Watched::new(config, kernel.pulse().clone());
     #[cfg(target_os = "linux")]
     let _handler_stack = HandlerStack::new();
-    let listening = is_recorded.then(listen);
+    let open_lines = OpenLines::default();
+    let listening = is_recorded.then(|| listen(&config.muted_log_lines, &open_lines));
     let result = Arc::new(Mutex::new(None));
     let slot = result.clone();
     let main = kernel.spawn(NodeId::TESTER, ThreadName::Given("test".into()), move || {
@@ -172,5 +175,7 @@ fn run_here<T: Send + 'static>(
     };
     let (panics, work, overrun) = (kernel.take_panics(), kernel.work(), kernel.overrun());
     let warnings = kernel.take_warnings();
-    (report, Diagnostics { panics, work, overrun, test_frames: test_frames.take(), paused, warnings })
+    let unfinished_log_line = open_lines.lock().pop();
+    let test_frames = test_frames.take();
+    (report, Diagnostics { panics, work, overrun, test_frames, paused, warnings, unfinished_log_line })
 }

@@ -58,11 +58,6 @@ pub fn reference_of(lab: &Lab) -> PathBuf {
     SOLUTION.given_for(lab).expect("the reference has every lab").into()
 }
 
-/// True if every stage of the given lab is optional.
-pub fn is_optional_lab(catalog: &Catalog, id: &str) -> bool {
-    catalog.stages.iter().filter(|stage| stage.lab() == id).all(|stage| stage.is_optional)
-}
-
 /// True if `test` may execute code in `file`, a path within the kit.
 ///
 /// A lab's reference is used by that lab and the labs above it. The exception is a file that a later stage adds to

@@ -95,6 +95,7 @@ fn state_outside_of_the_servers_is_refused_before_anything_is_built() {
 
 #[test]
 fn after_an_edit_the_status_screen_and_the_hints_follow_the_last_test_shown() {
+    let kit = copy_of_the_kit();
     let target = tempfile::tempdir().expect("a temporary folder can be made");
     let grade = |rule: Option<&str>| {
         serde_json::json!({
@@ -112,7 +113,7 @@ fn after_an_edit_the_status_screen_and_the_hints_follow_the_last_test_shown() {
     fs::write(target.path().join("lab/status.json"), serde_json::json!({ "tests": grades }).to_string())
         .expect("it can be written");
     let run = |arguments: &[&str]| {
-        let output = lab_in(&workspace(), arguments).env("CARGO_TARGET_DIR", target.path()).output();
+        let output = lab_in(kit.path(), arguments).env("CARGO_TARGET_DIR", target.path()).output();
         String::from_utf8_lossy(&output.expect("the command can be run").stdout).into_owned()
     };
     // These grades are of other files, so they do not say where the learner is.

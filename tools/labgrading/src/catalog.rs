@@ -20,6 +20,7 @@ pub use self::policy::{Credit, Faults, Policy, Precautions};
 pub use self::released::{END_OF_CORE, standard_stages};
 pub(crate) use self::stage::Requirement;
 pub use self::stage::{Scope, Stage};
+use crate::record::SeedRange;
 
 /// All stages and their tests, in course order.
 #[derive(Clone, Debug)]
@@ -87,6 +88,11 @@ impl Display for UnknownName {
 }
 
 impl Test {
+    /// The seeds that it runs unless others are named.
+    pub fn default_seeds(&self) -> SeedRange {
+        SeedRange { first: 1, last: self.seeds }
+    }
+
     /// The number of the test's lab, such as `2`.
     pub fn lab(&self) -> &str {
         lab_of(&self.id)
@@ -94,7 +100,7 @@ impl Test {
 
     /// The id of the test's stage, such as `2a`.
     pub fn stage(&self) -> &str {
-        self.id.split_once("::").map_or(self.id.as_str(), |(stage, _)| stage)
+        self.id.split_once(':').map_or(self.id.as_str(), |(stage, _)| stage)
     }
 
     /// The name of the test's function, such as `initial_election`.
@@ -147,6 +153,11 @@ impl Test {
 pub const CATALOG_TEXT: &str = include_str!(concat!(env!("OUT_DIR"), "/catalog.toml"));
 
 impl Catalog {
+    /// True if every stage of a lab is optional.
+    pub fn is_optional_lab(&self, lab: &str) -> bool {
+        self.stages.iter().filter(|stage| stage.lab() == lab).all(|stage| stage.is_optional)
+    }
+
     /// The kit's catalogue.
     ///
     /// # Errors

@@ -22,6 +22,11 @@ pub struct SeedRange {
 }
 
 impl SeedRange {
+    /// The range of one seed.
+    pub fn only(seed: u64) -> SeedRange {
+        SeedRange { first: seed, last: seed }
+    }
+
     /// The seeds that the environment variable `LAB_SEED` or `LAB_SEEDS` selects, if one is set.
     ///
     /// # Errors

@@ -69,6 +69,9 @@ impl Runner {
         let run = Standalone::new(config, scenario.servers, support.scope(scenario), &DECODER, {
             let (scenario, outcomes, sites) = (scenario.clone(), outcomes.clone(), sites.clone());
             move |context| {
+                // The run starts over if a log line fails it.
+                outcomes.lock().fill(Outcome::pending());
+                sites.found.lock().clear();
                 remove_randomness(context.world(), scenario.latency);
                 Tester::start(context, &scenario, support, outcomes.clone(), sites.clone()).run(&scenario);
             }

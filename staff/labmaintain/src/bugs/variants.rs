@@ -25,7 +25,7 @@ use lab::run::runner;
 use labgrading::{
     Catalog, Class, ENUMERATED_PROBE, FailureReport, PROBE_PREFIX, PROBES_VARIABLE, SeedRange, Test, Warning,
 };
-use lablauncher::code::{is_optional_lab, uses_file};
+use lablauncher::code::uses_file;
 use labrelease::student_kit::ANSWERS;
 use labstaff::folder::{VARIANTS, entries, name_of};
 use labworktree::Overlay;
@@ -123,7 +123,7 @@ impl Variant {
             None => false,
         };
         let extensions =
-            catalog.stages.iter().filter(|stage| stage.is_optional && !is_optional_lab(catalog, stage.lab()));
+            catalog.stages.iter().filter(|stage| stage.is_optional && !catalog.is_optional_lab(stage.lab()));
         Ok(extensions.filter(|_| is_from_scratch).map(|stage| stage.id.as_str()).collect())
     }
 

@@ -14,7 +14,7 @@ use lab::run::runner;
 use lab::terminal::progress::Progress;
 use lab::terminal::put;
 use labgrading::{Catalog, Class, Lab, SeedRange, Test};
-use lablauncher::code::{SOLUTION, is_optional_lab, reference_of, uses_file};
+use lablauncher::code::{SOLUTION, reference_of, uses_file};
 use labquiz::mutation::{Kind, Mutant, VARIABLE};
 use labstaff::class::Shard;
 use labworktree::WorkTree;
@@ -97,7 +97,7 @@ fn surprise(mutant: &Mutant, verdict: &Verdict, survivors: &Survivors) -> Option
 /// lab.
 fn judges(catalog: &Catalog, test: &Test, mutant: &Mutant) -> bool {
     let is_own_lab = catalog.lab(test.lab()).is_some_and(|lab| mutant.file.starts_with(reference_of(lab)));
-    uses_file(catalog, test, &mutant.file) && (is_own_lab || !is_optional_lab(catalog, test.lab()))
+    uses_file(catalog, test, &mutant.file) && (is_own_lab || !catalog.is_optional_lab(test.lab()))
 }
 
 /// The tests that grade the mutants.

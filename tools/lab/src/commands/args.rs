@@ -137,7 +137,7 @@ pub enum Command {
     #[command(long_about = torture::HELP, after_help = torture::OPTIONS)]
     #[command(mut_arg("words", |words| words.value_name("TEST OPTION").help("Any of the test options below")))]
     Torture(ClusterArguments),
-    /// Pack your files for submission and show your latest score.
+    /// Pack your files for submission and show their score.
     Submit {
         /// The archive to write. Your source files are found automatically.
         #[arg(value_name = "ARCHIVE", default_value = "submission.tar.gz")]

@@ -12,7 +12,7 @@ use anstream::ColorChoice;
 use clap::Parser;
 use labgrading::{Catalog, Class, SeedRange, Test};
 
-use super::test::{Format, grade_and_save, verdict};
+use super::test::{Format, Seeds, grade_and_save, verdict};
 use crate::error::Error;
 use crate::exit::PASSED;
 use crate::kit::{Code, Kit, ungraded};
@@ -121,7 +121,6 @@ impl Arguments {
 
 /// The `main` function of the test program that `cargo test` runs. It succeeds only for full points.
 pub fn cargo_test() -> ExitCode {
-    terminal::exit_on_closed_pipe_with(LIBTEST_FAILED);
     match super::exit_code(run(&Arguments::parse())) {
         ExitCode::SUCCESS => ExitCode::SUCCESS,
         _ => LIBTEST_FAILED.into(),
@@ -144,7 +143,6 @@ fn run(arguments: &Arguments) -> Result<u8, Error> {
     let tests = arguments.select(catalog).map_err(|unknown| advice.clone().map_or(unknown, Error::Usage))?;
     advice.iter().for_each(|advice| terminal::say(format_args!("note: {advice}")));
     if arguments.list {
-        terminal::exit_on_closed_pipe_with(PASSED);
         put(match format {
             Format::Libtest => show::libtest::list(&tests),
             _ => tests.iter().map(|test| format!("{}: test\n", test.path())).collect(),
@@ -153,12 +151,14 @@ fn run(arguments: &Arguments) -> Result<u8, Error> {
     }
     let max_parallel = arguments.max_parallel(env::var("RUST_TEST_THREADS").ok().as_deref())?;
     let chosen = SeedRange::from_environment().map_err(Error::Usage)?;
-    let seeds = |test: &Test| chosen.unwrap_or(SeedRange { first: 1, last: test.seeds });
+    let seeds = chosen.map_or(Seeds::Default, Seeds::Named);
     super::watch_for_interrupts()?;
     let kit = Kit::find()?;
     match (&tests[..], nextest_run) {
         ([], _) => Err(Error::Usage("no test is selected, so nothing was graded".into())),
-        ([test], Some(run_id)) => run_for_nextest(catalog, &kit, test, seeds(test), &run_id),
+        ([test], Some(run_id)) => {
+            run_for_nextest(catalog, &kit, test, chosen.unwrap_or(test.default_seeds()), &run_id)
+        }
         _ => grade_and_save(catalog, &kit, &tests, seeds, Code::STUDENT, format, max_parallel),
     }
 }

@@ -13,7 +13,9 @@ use crate::run::next_step::{
     Position, RUN_THE_TESTS, Work, choose, failure, is_general, responsible_task, starts_task, task_of,
     teaches,
 };
-use crate::run::saved_grades::{SavedGrade, SavedGrades, read_note, write_note};
+use crate::run::notes::{read_note, write_note};
+use crate::run::saved_grades::SavedFailure;
+use crate::run::status::Statuses;
 use crate::students::up_to_lab;
 use crate::terminal::{self, fitted, put};
 
@@ -69,7 +71,8 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, name: Option<&str>) -> Result<()
             put(next(catalog, kit, &work.latest, request, Interface::Command)?);
         }
         (None, None) if matches!(work.position(), Position::Finished) => {
-            put("No test failed when it was last graded, so there are no more hints.\n");
+            let none = "No test is known to fail on your current code, so there are no more hints.\n";
+            put(work.failures_off_route("hint").unwrap_or(none.into()));
         }
         (None, None) => put(fitted(
             &format!("{RUN_THE_TESTS}\nOr name a task: cargo lab hint 2b::task_3\n"),
@@ -97,7 +100,7 @@ pub(super) fn request<'a>(
 pub(super) fn next(
     catalog: &Catalog,
     kit: &Kit,
-    last: &SavedGrades,
+    last: &Statuses,
     request: Request<'_>,
     interface: Interface,
 ) -> Result<String, Error> {
@@ -183,7 +186,7 @@ fn offer_answer(kit: &Kit, stage: &str, task: Option<u32>) -> String {
 }
 
 /// Interprets the name of a test, a stage, or a task such as `2b::task_4`.
-fn find<'a>(catalog: &'a Catalog, last: &SavedGrades, name: &str) -> Option<Request<'a>> {
+fn find<'a>(catalog: &'a Catalog, last: &Statuses, name: &str) -> Option<Request<'a>> {
     let of_stage = || catalog.tests.iter().filter(|test| test.stage() == name);
     let is_of_task =
         |test: &&Test| test.owning_task.is_some_and(|task| name == format!("{}::task_{task}", test.stage()));
@@ -205,7 +208,7 @@ fn diagnosis(
     catalog: &Catalog,
     kit: &Kit,
     test: &Test,
-    failure: &SavedGrade,
+    failure: &SavedFailure,
     interface: Interface,
 ) -> String {
     let causes = match &failure.leads.causes[..] {
@@ -231,7 +234,7 @@ fn diagnosis(
 fn select(
     catalog: &Catalog,
     hints: &Hints,
-    last: &SavedGrades,
+    last: &Statuses,
     request: Request<'_>,
 ) -> (Option<Topic>, String) {
     let (test, is_named) = match request {
@@ -290,7 +293,7 @@ fn select(
 fn teacher<'a>(
     catalog: &'a Catalog,
     hints: &Hints,
-    last: &SavedGrades,
+    last: &Statuses,
     failed: &Test,
     rule: &str,
 ) -> Option<&'a Test> {
@@ -302,7 +305,7 @@ fn teacher<'a>(
 }
 
 /// True if `test` violated this rule when it was last graded.
-fn violates(last: &SavedGrades, test: &Test, rule: &str) -> bool {
+fn violates(last: &Statuses, test: &Test, rule: &str) -> bool {
     failure(last, test).is_some_and(|failure| failure.rule.as_deref() == Some(rule))
 }
 
@@ -339,15 +342,29 @@ mod tests {
     use crate::students::sample_catalog;
 
     /// The subject of the hints for `name`, and the remark before them.
-    fn selected(name: &str, grades: &[(&str, SavedGrade)]) -> (Option<String>, String) {
-        let (catalog, mut last) = (sample_catalog(), SavedGrades::default());
-        last.tests.extend(grades.iter().map(|(id, grade)| (id.to_string(), grade.clone())));
+    fn selected(name: &str, failures: &[(&str, SavedFailure)]) -> (Option<String>, String) {
+        selected_beside(name, failures, &[])
+    }
+
+    fn selected_beside(
+        name: &str,
+        failures: &[(&str, SavedFailure)],
+        passing: &[&str],
+    ) -> (Option<String>, String) {
+        let catalog = sample_catalog();
+        let mut last = Statuses::default();
+        for (id, failure) in failures {
+            last.set(id, Some(failure.clone()));
+        }
+        for id in passing {
+            last.set(id, None);
+        }
         let (topic, remark) = select(&catalog, hints().unwrap(), &last, find(&catalog, &last, name).unwrap());
         (topic.map(|topic| topic.subject), remark)
     }
 
     /// The subject of the hints for 2B, if `id` has this grade.
-    fn subject(id: &str, grade: SavedGrade) -> Option<String> {
+    fn subject(id: &str, grade: SavedFailure) -> Option<String> {
         selected("2b", &[(id, grade)]).0
     }
 
@@ -356,17 +373,17 @@ mod tests {
         for name in ["2b", "2b::start_appends"] {
             assert_eq!(selected(name, &[]).0.unwrap(), "task 1 of 2B");
         }
-        let failure = SavedGrade::violating("ONLY_LEADER_STARTS", Act);
+        let failure = SavedFailure::violating("ONLY_LEADER_STARTS", Act);
         assert_eq!(subject("2b::start_appends", failure.clone()).unwrap(), "2b::start_appends");
         assert_eq!(selected("2b::task_1", &[("2b::start_appends", failure)]).0.unwrap(), "task 1 of 2B");
-        assert!(find(&sample_catalog(), &SavedGrades::default(), "2b::task_9").is_none());
+        assert!(find(&sample_catalog(), &Statuses::default(), "2b::task_9").is_none());
     }
 
     const TIMER: &str = "2b::refused_votes_keep_timer";
 
     #[test]
     fn a_long_test_gets_the_hints_of_the_violated_rule() {
-        let of = |id, rule, evidence| subject(id, SavedGrade::violating(rule, evidence));
+        let of = |id, rule, evidence| subject(id, SavedFailure::violating(rule, evidence));
         assert_eq!(of("2b::fault_storm", "ONE_VOTE", Act).unwrap(), "2a::vote_table");
         assert_eq!(of("2b::backup", "AGREEMENT", Silence), None, "no checkpoint teaches it");
         assert_eq!(of("2b::backup", "STORED_IS_KEPT", Act), None, "only a later stage teaches it");
@@ -374,14 +391,16 @@ mod tests {
 
     #[test]
     fn a_checkpoint_gets_its_own_hints_unless_it_failed_in_its_setup() {
-        let of = |rule, evidence| subject(TIMER, SavedGrade::violating(rule, evidence)).unwrap();
-        let mut vote = SavedGrade::violating("UP_TO_DATE_VOTE", Act);
+        let of = |rule, evidence| subject(TIMER, SavedFailure::violating(rule, evidence)).unwrap();
+        let mut vote = SavedFailure::violating("UP_TO_DATE_VOTE", Act);
         assert_eq!(of("UP_TO_DATE_VOTE", Act), TIMER);
         assert_eq!(of("NO_PANIC", Line), "a panic");
         assert_eq!(of("CLUSTER_GOES_ON", Line), "a blocked thread");
 
-        let (catalog, mut last) = (sample_catalog(), SavedGrades::default());
-        last.tests.extend([TIMER, "2b::vote_restriction"].map(|id| (id.into(), vote.clone())));
+        let (catalog, mut last) = (sample_catalog(), Statuses::default());
+        for id in [TIMER, "2b::vote_restriction"] {
+            last.set(id, Some(vote.clone()));
+        }
         let (topic, _) =
             select(&catalog, hints().unwrap(), &last, Request::Obstacle(catalog.test(TIMER).unwrap()));
         assert_eq!(topic.unwrap().subject, "2b::vote_restriction", "that rule is broken on its own");
@@ -391,15 +410,14 @@ mod tests {
 
     #[test]
     fn a_timeout_on_another_rule_gets_the_hints_of_a_task_that_has_not_been_started() {
-        let timeout = ("2b::commit_travels", SavedGrade::violating("SENT_UNTIL_STORED", Silence));
+        let timeout = ("2b::commit_travels", SavedFailure::violating("SENT_UNTIL_STORED", Silence));
         assert_eq!(subject(timeout.0, timeout.1.clone()).unwrap(), "task 5 of 2B");
-        let started = [timeout, ("2b::resends", SavedGrade::default())];
-        assert_eq!(selected("2b", &started).0.unwrap(), "2b::commit_travels");
+        assert_eq!(selected_beside("2b", &[timeout], &["2b::resends"]).0.unwrap(), "2b::commit_travels");
     }
 
     #[test]
     fn a_failure_in_the_race_phase_gets_the_hints_on_races() {
-        let mut race = SavedGrade::violating("MAJORITY_OF_VOTES", Act);
+        let mut race = SavedFailure::violating("MAJORITY_OF_VOTES", Act);
         race.leads.is_in_races = true;
         for name in ["2a", "2a::counts_votes"] {
             let (subject, remark) = selected(name, &[("2a::counts_votes", race.clone())]);
@@ -409,18 +427,18 @@ mod tests {
 
     #[test]
     fn hints_say_if_their_checkpoint_passes() {
-        let storm = ("2b::fault_storm", SavedGrade::violating("ONE_VOTE", Act));
-        let (_, remark) = selected("2b::fault_storm", &[storm, ("2a::vote_table", SavedGrade::default())]);
+        let storm = ("2b::fault_storm", SavedFailure::violating("ONE_VOTE", Act));
+        let (_, remark) = selected_beside("2b::fault_storm", &[storm], &["2a::vote_table"]);
         assert!(remark.starts_with("2a::vote_table teaches this rule. It passes"), "{remark}");
     }
 
     #[test]
     fn a_named_test_keeps_its_hints() {
         let (subject, remark) =
-            selected("2b::resends", &[("2b::resends", SavedGrade::violating("NO_PANIC", Line))]);
+            selected("2b::resends", &[("2b::resends", SavedFailure::violating("NO_PANIC", Line))]);
         assert_eq!(subject.unwrap(), "2b::resends");
         assert!(remark.contains("not about that failure"));
-        let timeout = [("2b::resends", SavedGrade::violating("AGREEMENT", Silence))];
+        let timeout = [("2b::resends", SavedFailure::violating("AGREEMENT", Silence))];
         assert_eq!(selected("2b::resends", &timeout), (Some("2b::resends".into()), String::new()));
     }
 

@@ -10,7 +10,7 @@ use labgrading::parse_ranges;
 
 use super::parse::parse_seed;
 use super::run_kind::RunKind;
-use super::select_run::{Kept, RecordedRun, find_test, last_failure, or_students, recorded};
+use super::select_run::{Kept, RecordedRun, find_test, last_failure, or_students, run_for_verdict, trace_of};
 use crate::build::scenario::Subject;
 use crate::build::{self, Binaries, on_demand};
 use crate::error::Error;
@@ -153,7 +153,7 @@ fn test_arguments(
     let test = find_test(catalog, id)?;
     let (seed, keep) = match arguments.seed {
         Some(seed) => (seed, arguments.keep.as_ref().map(|lists| lists.concat())),
-        None => last_failure(kit, test)?,
+        None => last_failure(catalog, kit, test)?,
     };
     let Some(build) = build else {
         let keep = keep.map(|numbers| {
@@ -165,8 +165,7 @@ fn test_arguments(
             .chain([format!("--test={}", test.id), format!("--seed={seed}")])
             .collect());
     };
-    let (packed, trace) =
-        recorded(catalog, kit, &RecordedRun { run: id.into(), seed: Some(seed), keep }, build, None)?;
+    let (packed, trace) = trace_of(&run_for_verdict(test, &build(kit, test)?, seed, keep)?)?;
     let file = kit.target().join("lab/pages").join(format!("{}-{}.trace", file_name(id), trace.run.hash));
     packed.write(&file)?;
     Ok(vec![format!("--trace={}", file.display()), format!("--options={}", trace.run.options)])
@@ -179,6 +178,7 @@ fn test_arguments(
 /// If the code does not compile, or if the run ends without a trace.
 pub fn record_test(kit: &Kit, run: &RecordedRun, log: &mut String) -> Result<PackedTrace, Error> {
     let catalog = students::catalog()?;
-    let build = |kit: &Kit, test: &Test| build::stages(catalog, kit, &[test], Code::STUDENT, Some(log));
-    Ok(recorded(catalog, kit, run, build, None)?.0)
+    let test = find_test(catalog, &run.run)?;
+    let binaries = build::stages(catalog, kit, &[test], Code::STUDENT, Some(log))?;
+    Ok(trace_of(&run_for_verdict(test, &binaries, run.seed.unwrap_or(1), run.keep.clone())?)?.0)
 }

@@ -95,7 +95,6 @@ pub fn search(kit: &Kit, arguments: &SearchArguments, runner: Option<Runner>) ->
             )));
         }
     };
-    terminal::exit_on_closed_pipe_with(code);
     terminal::put(report);
     error.lines().for_each(terminal::say);
     Ok(code)

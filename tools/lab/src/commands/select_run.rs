@@ -7,6 +7,7 @@ use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 use labgrading::parse_ranges;
 use labgrading::{Catalog, RunRequest, SeedRange, Test};
 use labtrace::TraceFile;
+use labtrace::report::SectionKind;
 
 use super::parse::{parse_seed, parse_time};
 use super::run_kind::RunKind;
@@ -14,20 +15,22 @@ use crate::build::scenario::Subject;
 use crate::build::{Binaries, scenario};
 use crate::error::Error;
 use crate::kit::{Code, Kit};
+use crate::run::next_step::Work;
+use crate::run::process::{self, TestRun};
+use crate::run::runner;
 use crate::run::scenario::Runner;
+use crate::run::status::Status;
 use crate::run::traces::{self, PackedTrace};
-use crate::run::{process, saved_grades};
 use crate::terminal::progress::Progress;
 
 /// The run to repeat.
-#[derive(Debug)]
+#[derive(Args, Debug)]
 pub struct RunArguments {
-    /// The test, such as 2a::initial_election.
-    pub(crate) id: String,
-    /// The seed. Default: the seed of the test's last failing run.
-    pub(crate) seed: Option<u64>,
-    /// The numbers of the faults or model steps to keep.
-    pub(crate) keep: Option<Vec<usize>>,
+    /// The test, such as 2a::initial_election. Default: the failure you should work on next.
+    #[arg(value_name = "ID")]
+    pub(crate) id: Option<String>,
+    #[command(flatten)]
+    pub(super) options: RunOptions,
 }
 
 /// A run that is either loaded from a trace file or reproduced.
@@ -45,47 +48,42 @@ pub struct RecordedRun {
 pub(super) type Kept = Vec<usize>;
 
 // The options of both types.
-#[derive(Args)]
-struct RunOptions {
+#[derive(Args, Debug)]
+pub(super) struct RunOptions {
     /// The seed. Default: the seed of the test's last failing run.
     #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
-    seed: Option<u64>,
+    pub(super) seed: Option<u64>,
     /// Keep only these faults or model steps, numbered as in the report: 3,8-12.
     #[arg(long, value_name = "N,...", value_parser = parse_ranges, requires = "seed")]
-    keep: Option<Vec<Kept>>,
+    pub(super) keep: Option<Vec<Kept>>,
 }
 
-/// Implements [`Args`] for one of those types. Deriving it cannot expand a range into several elements of `keep`.
-macro_rules! run_args {
-    ($arguments:ident, $name:ident, $value_name:literal, $help:literal) => {
-        impl Args for $arguments {
-            fn augment_args(command: Command) -> Command {
-                let name = Arg::new(stringify!($name)).required(true).value_name($value_name).help($help);
-                RunOptions::augment_args(command.arg(name))
-            }
+// Deriving this cannot expand a range into several elements of `keep`.
+impl Args for RecordedRun {
+    fn augment_args(command: Command) -> Command {
+        let help = "A test, such as 2a::initial_election, a trace file or a scenario";
+        RunOptions::augment_args(
+            command.arg(Arg::new("run").required(true).value_name("ID or FILE").help(help)),
+        )
+    }
 
-            fn augment_args_for_update(command: Command) -> Command {
-                Self::augment_args(command)
-            }
-        }
-
-        impl FromArgMatches for $arguments {
-            fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-                let RunOptions { seed, keep } = RunOptions::from_arg_matches(matches)?;
-                let $name = matches.get_one(stringify!($name)).cloned().unwrap_or_default();
-                Ok($arguments { $name, seed, keep: keep.map(|lists| lists.concat()) })
-            }
-
-            fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-                *self = Self::from_arg_matches(matches)?;
-                Ok(())
-            }
-        }
-    };
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
 }
 
-run_args!(RunArguments, id, "ID", "The test, such as 2a::initial_election");
-run_args!(RecordedRun, run, "ID or FILE", "A test, such as 2a::initial_election, a trace file or a scenario");
+impl FromArgMatches for RecordedRun {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let RunOptions { seed, keep } = RunOptions::from_arg_matches(matches)?;
+        let run = matches.get_one("run").cloned().unwrap_or_default();
+        Ok(RecordedRun { run, seed, keep: keep.map(|lists| lists.concat()) })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
 
 /// A time range within a run.
 #[derive(Args, Debug)]
@@ -120,13 +118,20 @@ pub(super) fn recorded(
             return Ok((PackedTrace::of(&trace.write()), trace));
         }
     }
+    let test = find_test(catalog, name)?;
     if seed.is_none()
-        && let Some(kept) = traces::kept(kit, find_test(catalog, name)?)?
+        && let Some(kept) = traces::kept(kit, test)?
     {
         return Ok(kept);
     }
-    let run =
-        run_once(catalog, kit, &RunArguments { id: name.clone(), seed: *seed, keep: keep.clone() }, build)?;
+    let (seed, keep) = match seed {
+        Some(seed) => (*seed, keep.clone()),
+        None => last_failure(catalog, kit, test)?,
+    };
+    trace_of(&run_once(test, &build(kit, test)?, seed, keep)?)
+}
+
+pub(super) fn trace_of(run: &TestRun) -> Result<(PackedTrace, TraceFile), Error> {
     let report = run.failure().map(|failure| failure.report.clone()).unwrap_or_default();
     let opened = run.opened_trace()?;
     run.trace().cloned().zip(opened).ok_or_else(|| Error::no_trace(&report))
@@ -142,31 +147,44 @@ pub(super) fn or_students(kit: &Kit, runner: Option<Runner>, subject: Subject) -
     }
 }
 
-pub(super) fn run_once(
-    catalog: &Catalog,
-    kit: &Kit,
-    arguments: &RunArguments,
-    build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
-) -> Result<process::TestRun, Error> {
-    let test = find_test(catalog, &arguments.id)?;
-    let (seed, keep) = match arguments.seed {
-        Some(seed) => (seed, arguments.keep.clone()),
-        None => last_failure(kit, test)?,
-    };
-    let binaries = build(kit, test)?;
-    let order = process::order(SeedRange { first: seed, last: seed }, &binaries.replay_suffix);
-    let order = RunRequest { trace: true, keep, ..order };
+fn run_once(test: &Test, binaries: &Binaries, seed: u64, keep: Option<Vec<usize>>) -> Result<TestRun, Error> {
+    let order =
+        RunRequest { trace: true, keep, ..process::order(SeedRange::only(seed), &binaries.replay_suffix) };
     let _progress = Progress::new(format!("running {} on seed {seed}", test.id));
-    process::run(test, &binaries, &order, &mut || {})
+    process::run(test, binaries, &order, &mut || {})
+}
+
+/// Runs a seed with the faults in `keep`. If that passes, it runs the whole seed, and returns that run if it fails.
+pub(super) fn run_for_verdict(
+    test: &Test,
+    binaries: &Binaries,
+    seed: u64,
+    keep: Option<Vec<usize>>,
+) -> Result<TestRun, Error> {
+    let is_shrunk = keep.is_some();
+    let run = run_once(test, binaries, seed, keep)?;
+    if !is_shrunk || run.failure().is_some() {
+        return Ok(run);
+    }
+    let Some(mut whole) = runner::failure_of(test, binaries, SeedRange::only(seed))? else { return Ok(run) };
+    if let Some(report) = &mut whole.run.report {
+        report.add(SectionKind::Note, format!("the shrunk run passes, but the whole of seed {seed} fails"));
+    }
+    Ok(whole.run)
 }
 
 /// The seed of a test's last failing run, and the storm faults selected by its `--keep` option.
-pub(super) fn last_failure(kit: &Kit, test: &Test) -> Result<(u64, Option<Vec<usize>>), Error> {
-    let last = saved_grades::read(kit)?.tests.remove(&test.id);
-    let failed = last.filter(|last| last.class.is_some());
-    let Some(seed) = failed.as_ref().and_then(|last| last.seed) else {
+pub(super) fn last_failure(
+    catalog: &Catalog,
+    kit: &Kit,
+    test: &Test,
+) -> Result<(u64, Option<Vec<usize>>), Error> {
+    let work = Work::read(catalog, kit, &[Code::STUDENT])?;
+    let status = work.saved.status(test, |grade| work.version.produced(test.lab(), grade));
+    let failure = status.as_ref().and_then(Status::failure);
+    let Some(seed) = failure.and_then(|failure| failure.seed) else {
         let id = &test.id;
-        let why = if failed.is_some() { "failed without a trace" } else { "did not fail" };
+        let why = if failure.is_some() { "failed without a trace" } else { "did not fail" };
         return Err(Error::Usage(format!("{id} {why} when it last ran; specify a seed: {id} --seed 1")));
     };
     let kept = traces::kept(kit, test)?.filter(|(_, trace)| trace.run.seed == seed);

@@ -15,14 +15,15 @@ use crate::lint;
 use crate::os::archive::{gzip, tar};
 use crate::os::compiler_version;
 use crate::os::output::{self, Output};
-use crate::run::next_step::Version;
-use crate::run::saved_grades::{self, SavedGrades};
+use crate::run::next_step::{Origin, Version, Work};
+use crate::run::saved_grades::SavedGrades;
+use crate::run::status::{Status, Statuses};
 use crate::students::{self, SourceFile};
 use crate::terminal::{self, BAD, DULL, fitted, labelled, put, say};
 
 pub use crate::os::output::MANIFEST;
 
-/// The contents of an archive. The points are only the student's last local score; grading reruns the tests.
+/// The contents of an archive. The points are only those that these files have got on this machine; grading reruns the tests.
 #[derive(Debug, Serialize)]
 struct Manifest {
     schema: &'static str,
@@ -31,7 +32,7 @@ struct Manifest {
     compiler: Option<String>,
     files: Vec<File>,
     stages: Vec<Points>,
-    /// False if some files have changed since they were graded.
+    /// False if a grade is outdated, or from only some of its seeds.
     is_up_to_date: bool,
 }
 
@@ -61,7 +62,7 @@ struct Points {
 }
 
 impl Points {
-    fn of(catalog: &Catalog, last: &SavedGrades, stage: &str) -> Points {
+    fn of(catalog: &Catalog, last: &Statuses, stage: &str) -> Points {
         let judged = || catalog.tests_of(stage).filter(|test| last.is_judged(&test.id));
         Points {
             id: stage.into(),
@@ -76,21 +77,22 @@ impl Points {
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Error> {
     check_argument(archive)?;
     let sources = sources(kit)?;
-    let last = saved_grades::read(kit)?;
+    // A file that cannot be graded must not prevent the archive.
+    let work = Work::read(catalog, kit, &[Code::STUDENT])
+        .unwrap_or_else(|_| Work::new(catalog, Version::default(), SavedGrades::default()));
     let file = |source: &SourceFile| File::of(&source.path, source.text.as_bytes());
-    let counting = catalog.stages.iter().filter(|stage| last.counts(stage));
+    let counting = catalog.stages.iter().filter(|stage| work.latest.counts(stage));
     let manifest = Manifest {
         schema: "raftlab/submission/1",
         kit_version: env!("CARGO_PKG_VERSION"),
         compiler: compiler_version(kit.root()),
         files: sources.iter().map(file).collect(),
-        stages: counting.map(|stage| Points::of(catalog, &last, &stage.id)).collect(),
-        is_up_to_date: Version::read(catalog, kit, &[Code::STUDENT]).is_ok_and(|version| {
-            let is_current = |test: &Test| {
-                last.tests.get(&test.id).is_none_or(|grade| version.produced(test.lab(), grade))
-            };
-            catalog.tests.iter().all(is_current)
-        }),
+        stages: counting.map(|stage| Points::of(catalog, &work.current, &stage.id)).collect(),
+        is_up_to_date: work
+            .latest
+            .tests
+            .values()
+            .all(|status| !matches!(status, Status::Outdated(_) | Status::PartlyRun)),
     };
     let list = serde_json::to_vec_pretty(&manifest).expect("a manifest consists of plain data");
     let mut files: BTreeMap<String, Vec<u8>> =
@@ -111,7 +113,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
         Vec::new()
     });
     if changes.is_empty() {
-        put(score(&manifest, &last));
+        put(score(catalog, &manifest, &work));
         warn_about_syntax(&sources);
         return Ok(());
     }
@@ -120,7 +122,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
     match submission::first_broken_lab(catalog, kit, &sources) {
         Ok(None) => {
             say("It compiles, but its score may differ without them.\n");
-            put(score(&manifest, &last));
+            put(score(catalog, &manifest, &work));
         }
         Ok(Some((lab, errors))) => report_broken(lab, &errors),
         Err(Error::Interrupted(_)) => warn("the check was interrupted, so the archive may not compile"),
@@ -251,27 +253,54 @@ fn note_documents(kit: &Kit) {
     }
 }
 
-fn score(manifest: &Manifest, last: &SavedGrades) -> String {
-    let (tested, untested): (Vec<_>, Vec<_>) =
-        manifest.stages.iter().partition(|stage| last.of_stage(&stage.id).next().is_some());
-    if tested.is_empty() {
-        return "No test has run in this kit yet. To see your score, run `cargo lab test`.\n".into();
+/// The points of exactly these files, and the stages whose points are unknown.
+fn score(catalog: &Catalog, manifest: &Manifest, work: &Work<'_>) -> String {
+    let mut graded = Vec::new();
+    let mut others: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (stage, points) in
+        manifest.stages.iter().filter_map(|points| Some((catalog.stage(&points.id)?, points)))
+    {
+        let mut tests = catalog.tests_of(&stage.id);
+        let is_run = |test: &Test| {
+            !work.current.needs_run(&test.id) && work.current.tests[&test.id] != Status::Assumed
+        };
+        let reason = match work.origin(stage) {
+            _ if tests.all(is_run) => {
+                graded.push(points);
+                continue;
+            }
+            Origin::Answer => "From the answer",
+            Origin::Kit => "Included in the kit",
+            Origin::Outdated => "Outdated, because your files or the tests have changed",
+            _ if work.current.of_stage(&stage.id).next().is_some() => "Only partly run",
+            _ => "Not tested yet",
+        };
+        others.entry(reason).or_default().push(&stage.id);
     }
-    let (points, possible) =
-        tested.iter().fold((0, 0), |sum, stage| (sum.0 + stage.points, sum.1 + stage.max_points));
-    let mut text = "Your latest score:".to_owned();
-    for Points { id, points, max_points } in tested {
-        text.push_str(&format!("  {} {points}/{max_points}", id.to_uppercase()));
+    if work.latest.tests.is_empty() {
+        return "No test has run on these files. To see your score, run `cargo lab test`.\n".into();
     }
-    text.push_str(&format!("\nTotal: {points} of {possible}."));
-    if !untested.is_empty() {
-        text += &format!(
-            " Not tested yet: {}.",
-            Vec::from_iter(untested.iter().map(|stage| stage.id.to_uppercase())).join(", ")
-        );
+    let mut text = String::new();
+    if !graded.is_empty() {
+        text += "The score of these files:";
+        for Points { id, points, max_points } in &graded {
+            text += &format!("  {} {points}/{max_points}", id.to_uppercase());
+        }
+        let points: u32 = graded.iter().map(|stage| stage.points).sum();
+        let possible: u32 = graded.iter().map(|stage| stage.max_points).sum();
+        text += &format!("\nTotal: {points} of {possible}.\n");
     }
-    if !manifest.is_up_to_date {
-        text.push_str("\nYour files have changed since then: run `cargo lab test`, then submit again.");
+    let mut to_run: Vec<&str> = Vec::new();
+    for (reason, stages) in &others {
+        text += &format!("{reason}: {}.\n", stages.join(", ").to_uppercase());
     }
-    text + "\n"
+    for stage in catalog.stages.iter().filter(|stage| others.values().flatten().any(|id| *id == stage.id)) {
+        if !matches!(work.origin(stage), Origin::Answer | Origin::Kit) {
+            to_run.push(&stage.id);
+        }
+    }
+    if !to_run.is_empty() {
+        text += &format!("To see their points: cargo lab test {}\n", to_run.join(" "));
+    }
+    text
 }

@@ -59,9 +59,10 @@ pub fn test(
     tests: &[&Test],
     code: Code,
 ) -> Result<u8, Error> {
-    let seeds = |test: &Test| match (arguments.seed, arguments.seeds) {
-        (Some(seed), _) => SeedRange { first: seed, last: seed },
-        (None, count) => SeedRange { first: 1, last: count.unwrap_or(test.seeds) },
+    let seeds = match (arguments.seed, arguments.seeds) {
+        (Some(seed), _) => Seeds::Named(SeedRange::only(seed)),
+        (None, Some(last)) => Seeds::Named(SeedRange { first: 1, last }),
+        (None, None) => Seeds::WithRegressions,
     };
     let format = match (arguments.json, arguments.all_reports) {
         (true, _) => Format::Json,
@@ -69,6 +70,15 @@ pub fn test(
         _ => Format::text(),
     };
     grade_and_save(catalog, kit, tests, seeds, code, format, None)
+}
+
+/// The seeds on which tests run.
+#[derive(Clone, Copy)]
+pub(super) enum Seeds {
+    Named(SeedRange),
+    /// The default ones alone, so that the score does not depend on what ran before.
+    Default,
+    WithRegressions,
 }
 
 /// How grades are printed.
@@ -92,12 +102,22 @@ pub(super) fn grade_and_save(
     catalog: &Catalog,
     kit: &Kit,
     tests: &[&Test],
-    seeds: impl Fn(&Test) -> SeedRange + Sync,
+    seeds: Seeds,
     code: Code,
     format: Format,
     max_parallel: Option<NonZero<usize>>,
 ) -> Result<u8, Error> {
     let binaries = build::working_stages(catalog, kit, tests, code).inspect_err(|_| ungraded::warn(kit))?;
+    let read_work = || match code.is_students() {
+        true => Work::read(catalog, kit, &[code]),
+        false => Ok(Work::new(catalog, Version::default(), SavedGrades::default())),
+    };
+    let at_start = read_work()?;
+    let seeds = |test: &Test| match seeds {
+        Seeds::Named(range) => vec![range],
+        Seeds::Default => vec![test.default_seeds()],
+        Seeds::WithRegressions => at_start.seeds(test),
+    };
     let start = Instant::now();
     if format == Format::Libtest {
         put(libtest::suite_started(tests.len()));
@@ -125,13 +145,28 @@ pub(super) fn grade_and_save(
         if matches!(format, Format::Text(_)) { binaries.with_quick_reports() } else { binaries.clone() };
     let mut grades =
         runner::all_with_early_failures(tests, &first_pass, seeds, max_parallel, tell, on_early_failure)?;
-    let before = match code.is_students() {
-        true => Work::read(catalog, kit, &[code])?,
-        false => Work::new(catalog, Version::default(), SavedGrades::default()),
+    // The files may have been saved meanwhile.
+    let before = read_work()?;
+    let tests_hash = &at_start.version.tests;
+    let save = |grades: &Grades| {
+        grades.keep_traces(kit)?;
+        if code.is_students() {
+            saved_grades::store(kit, &saved_grades::of_run(&binaries, grades, tests_hash))?;
+        }
+        Ok::<(), Error>(())
     };
-    let chosen = test_to_report(catalog, tests, &before, saved_grades::of_run(&binaries, &grades));
-    if let Format::Text(reports) = format {
-        complete_reports(&mut grades, &binaries, chosen, reports, max_parallel)?;
+    // A full report can take long, and be interrupted.
+    save(&grades)?;
+    let chosen =
+        test_to_report(catalog, tests, &before, saved_grades::of_run(&binaries, &grades, tests_hash));
+    if let Format::Text(reports) = format
+        && complete_reports(&mut grades, &binaries, chosen, reports, max_parallel)?
+    {
+        save(&grades)?;
+    }
+    let work = after_run(catalog, tests, before, saved_grades::of_run(&binaries, &grades, tests_hash));
+    if code.is_students() {
+        remember(kit, &work)?;
     }
     let rest =
         if is_piped && format != Format::Libtest { show::results_after_verdicts } else { show::results };
@@ -144,21 +179,10 @@ pub(super) fn grade_and_save(
             say(results(Reports::Few));
         }
     }
-    grades.keep_traces(kit)?;
-    if code.is_students() {
-        let results = saved_grades::of_run(&binaries, &grades);
-        let work = after_run(catalog, tests, before, results.clone());
-        saved_grades::store(kit, results)?;
-        remember(kit, &work)?;
-        if matches!(format, Format::Text(_)) {
-            let next = work.describe(code.suffix);
-            let width = terminal::width();
-            put(format_args!(
-                "\n{}{}",
-                show::changes(&work.changes(), CHANGES_SHOWN, width),
-                fitted(&next, width)
-            ));
-        }
+    if code.is_students() && matches!(format, Format::Text(_)) {
+        let width = terminal::width();
+        let next = fitted(&work.describe(code.suffix), width);
+        put(format_args!("\n{}{next}", show::changes(&work.changes(), CHANGES_SHOWN, width)));
     }
     // This comes last, so that it does not scroll out of view.
     ungraded::warn(kit);
@@ -199,9 +223,11 @@ fn test_to_report<'a>(
     before: &Work<'a>,
     results: Vec<(&Test, SavedGrade)>,
 ) -> Option<&'a Test> {
+    let mut this_run = SavedGrades::default();
     let mut grades = before.current.clone();
     for (test, grade) in &results {
-        grades.tests.insert(test.id.clone(), grade.clone());
+        this_run.insert(test, grade.clone());
+        grades.tests.extend(this_run.status(test, |_| true).map(|status| (test.id.clone(), status)));
     }
     let next = after_run(catalog, tests, before.clone(), results).place().map(|place| place.test);
     let next = next.filter(|next| tests.iter().any(|test| test.id == next.id) && grades.is_open(&next.id));
@@ -209,20 +235,21 @@ fn test_to_report<'a>(
 }
 
 /// Works out the full reports of the tests that will be shown. That can change their causes, and so which are shown.
+/// Returns false if none was missing.
 fn complete_reports(
     grades: &mut Grades,
     binaries: &Binaries,
     chosen: Option<&Test>,
     reports: Reports,
     max_parallel: Option<NonZero<usize>>,
-) -> Result<(), Error> {
+) -> Result<bool, Error> {
     let mut tried = BTreeSet::new();
     loop {
         let shown = show::reported(grades, chosen, reports).into_iter().filter(|grade| grade.is_brief());
         let untried = shown.map(|grade| grade.test.id.clone()).filter(|id| tried.insert(id.clone()));
         let due = Vec::from_iter(untried.take(runner::workers(max_parallel)));
         if due.is_empty() {
-            return Ok(());
+            return Ok(!tried.is_empty());
         }
         runner::explain(
             grades.0.iter_mut().filter(|grade| due.contains(&grade.test.id)).collect(),

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 use crate::kit::{Code, Kit};
-use crate::run::saved_grades::{read_note, write_note};
+use crate::run::notes::{read_note, write_note};
 use crate::students;
 
 /// The file that stores the error.

@@ -131,6 +131,22 @@ impl Grade {
         self.class()?;
         self.run.seeds.last().filter(|run| run.outcome != Outcome::Passed).map(|run| run.seed)
     }
+
+    /// The seed that failed or ended the process, or the slow one that the report on a median shows.
+    pub(crate) fn seed_to_replay(&self) -> Option<u64> {
+        self.class()?;
+        let reported = || self.run.seeds.iter().rfind(|run| run.trace.is_some()).map(|run| run.seed);
+        self.failed_seed().or(self.run.fatal_seed).or_else(reported)
+    }
+
+    /// Adds a later run on other seeds, whose verdict counts.
+    pub(super) fn add(&mut self, later: Grade) {
+        self.seeds.extend(later.seeds);
+        let earlier = std::mem::replace(&mut self.run, later.run);
+        self.run.seeds.splice(0..0, earlier.seeds);
+        // Later seeds may be hidden, so they add no warnings.
+        self.run.warnings = earlier.warnings;
+    }
 }
 
 /// The grades of several tests, in the catalogue's order.
@@ -142,11 +158,7 @@ impl Grades {
     pub fn add(&mut self, others: Grades) {
         for other in others.0 {
             if let Some(grade) = self.0.iter_mut().find(|grade| grade.test.id == other.test.id) {
-                grade.seeds.extend(other.seeds);
-                let earlier = std::mem::replace(&mut grade.run, other.run);
-                grade.run.seeds.splice(0..0, earlier.seeds);
-                // Later seeds may be hidden, so they add no warnings.
-                grade.run.warnings = earlier.warnings;
+                grade.add(other);
             }
         }
     }

@@ -80,6 +80,8 @@ pub(crate) struct TestRun {
     pub(crate) report: Option<Report>,
     /// True if the process exited without a verdict.
     pub(crate) has_died: bool,
+    /// The seed during which it did.
+    pub(crate) fatal_seed: Option<u64>,
     /// True if the test was not run.
     pub(crate) is_skipped: bool,
     /// The resources that the process used, if they were requested.
@@ -111,6 +113,7 @@ impl TestRun {
             report: None,
             outcome,
             has_died: false,
+            fatal_seed: None,
             is_skipped: false,
             usage: None,
         }
@@ -205,6 +208,7 @@ pub(crate) fn run(
         None => {
             let seed = run.seeds.last().map_or(order.seeds.first, |last| last.seed.saturating_add(1));
             let seed = (seed <= order.seeds.last).then_some(seed);
+            run.fatal_seed = seed;
             let failure = early_exit::report(&test.id, seed, status, &errors);
             let mut report = Report::from_text(&failure.report);
             if let Some(seed) = seed {

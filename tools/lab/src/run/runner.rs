@@ -30,19 +30,20 @@ pub fn all(
     seeds: impl Fn(&Test) -> SeedRange + Sync,
     tell: impl FnMut(&Grade),
 ) -> Result<Grades, Error> {
-    all_with_early_failures(tests, binaries, seeds, None, tell, |_| {})
+    all_with_early_failures(tests, binaries, |test| vec![seeds(test)], None, tell, |_| {})
 }
 
 /// Like [`all`], but also passes a failure to `on_early_failure` if other tests are still running a second later.
+/// A test runs its ranges of `seeds` in turn, until one fails.
 pub(crate) fn all_with_early_failures(
     tests: &[&Test],
     binaries: &Binaries,
-    seeds: impl Fn(&Test) -> SeedRange + Sync,
+    seeds: impl Fn(&Test) -> Vec<SeedRange> + Sync,
     max_parallel: Option<NonZero<usize>>,
     mut tell: impl FnMut(&Grade),
     on_early_failure: impl FnMut(&Grade),
 ) -> Result<Grades, Error> {
-    let tally = Tally::new(tests.iter().map(|test| seeds(test).count()).sum());
+    let tally = Tally::new(tests.iter().flat_map(|test| seeds(test)).map(|range| range.count()).sum());
     let workers = workers(max_parallel).min(tests.len());
     let queue = Mutex::new(Queue::new(tests));
     let hung = Hung::default();
@@ -59,20 +60,25 @@ pub(crate) fn all_with_early_failures(
                     if interrupt::requested() {
                         return;
                     }
-                    let range = seeds(test);
-                    let mut left = range.count();
+                    let ranges = seeds(test);
+                    let mut left: u64 = ranges.iter().map(SeedRange::count).sum();
                     tally.note(|counts| drop(counts.running.insert(index, test.id.clone())));
-                    let order = process::order(range, &binaries.replay_suffix);
                     let mut count = || {
                         left -= 1;
                         tally.note(|counts| counts.ran += 1);
                     };
-                    let run = match binaries.unbuilt.get(test.lab()) {
-                        Some(reason) => Ok(TestRun::not_run(test, reason)),
-                        None if hung.ends(test) => Ok(TestRun::skipped(test)),
-                        None => process::run(test, binaries, &order, &mut count),
-                    };
-                    if run.as_ref().is_ok_and(TestRun::has_hung) {
+                    let grade =
+                        until_failure(test, &ranges, |range| match binaries.unbuilt.get(test.lab()) {
+                            Some(reason) => Ok(TestRun::not_run(test, reason)),
+                            None if hung.ends(test) => Ok(TestRun::skipped(test)),
+                            None => process::run(
+                                test,
+                                binaries,
+                                &process::order(range, &binaries.replay_suffix),
+                                &mut count,
+                            ),
+                        });
+                    if grade.as_ref().is_ok_and(|grade| grade.run.has_hung()) {
                         hung.has_any.store(true, Ordering::Relaxed);
                     }
                     tally.note(|counts| {
@@ -80,8 +86,6 @@ pub(crate) fn all_with_early_failures(
                         counts.ran += left;
                         counts.running.remove(&index);
                     });
-                    let grade =
-                        run.map(|run| Grade { test: test.clone(), seeds: vec![range], run, partial: None });
                     if sender.send((index, grade)).is_err() {
                         return;
                     }
@@ -92,6 +96,23 @@ pub(crate) fn all_with_early_failures(
         let early = EarlyFailure { failure: None, due: Instant::now(), told: None, tell: on_early_failure };
         collect(tests.len(), &receiver, &hung, &tally.progress, &mut tell, early)
     })
+}
+
+fn until_failure(
+    test: &Test,
+    ranges: &[SeedRange],
+    mut run: impl FnMut(SeedRange) -> Result<TestRun, Error>,
+) -> Result<Grade, Error> {
+    let mut graded = |range| -> Result<Grade, Error> {
+        Ok(Grade { test: test.clone(), seeds: vec![range], run: run(range)?, partial: None })
+    };
+    let mut grade = graded(ranges[0])?;
+    for &range in &ranges[1..] {
+        if grade.class().is_none() {
+            grade.add(graded(range)?);
+        }
+    }
+    Ok(grade)
 }
 
 /// The number of tests that run at a time: one per core, but no more than `max_parallel`.
@@ -111,9 +132,7 @@ pub(crate) fn explain(grades: Vec<&mut Grade>, binaries: &Binaries) -> Result<()
     let rerun = |grade: &mut Grade| {
         let Some(seed) = grade.failed_seed() else { return Ok(()) };
         // Code that is not deterministic may pass this time. Its verdict stands.
-        if let Some(Grade { mut run, .. }) =
-            failure_of(&grade.test, binaries, SeedRange { first: seed, last: seed })?
-        {
+        if let Some(Grade { mut run, .. }) = failure_of(&grade.test, binaries, SeedRange::only(seed))? {
             (grade.run.outcome, grade.run.report) = (run.outcome, run.report);
             if let Some((brief, full)) = grade.run.seeds.last_mut().zip(run.seeds.pop()) {
                 *brief = full;
@@ -289,6 +308,7 @@ fn collect(
             // The test may already have been running when the limit on hung tests was reached.
             if hung.ends(&grade.test) {
                 grade.run = TestRun::skipped(&grade.test);
+                grade.seeds.truncate(1);
             } else if grade.run.has_hung() && !grade.run.is_skipped {
                 hung.note(&grade.test);
             }

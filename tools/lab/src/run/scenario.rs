@@ -186,7 +186,6 @@ impl Runner {
             }
             _ => (FAILED, exited.explain(&name)),
         };
-        terminal::exit_on_closed_pipe_with(code);
         terminal::put(text);
         Ok(code)
     }

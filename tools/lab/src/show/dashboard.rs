@@ -8,7 +8,7 @@ use labtrace::report::wrap;
 
 use super::grades::some;
 use super::watch::{WatchBody, WatchScreen};
-use crate::run::saved_grades::SavedGrades;
+use crate::run::status::{Status, Statuses};
 use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, clipped, fitted, painted};
 
 /// The rows above and below the pane.
@@ -90,6 +90,9 @@ impl Dashboard<'_> {
         let [scored, possible] =
             [&passed, &all].map(|tests| tests.iter().map(|test| test.points).sum::<u32>());
         let (id, title) = (stage.id.to_uppercase(), &stage.title);
+        if grades.of_stage(&stage.id).filter(|status| **status == Status::Assumed).count() == all.len() {
+            return format!("{id} {title}   from the answer");
+        }
         let is_outdated = passed.iter().any(|test| !self.screen.grades.tests.contains_key(&test.id));
         let age = if is_outdated { " (old)" } else { "" };
         format!(
@@ -118,13 +121,16 @@ impl Dashboard<'_> {
 }
 
 /// A test's line in the list. It has a result only if `saved` has a grade for it.
-pub(crate) fn list_row(test: &Test, saved: &SavedGrades, has_cursor: bool) -> String {
-    let result = match saved.tests.get(&test.id).map(|grade| grade.class) {
-        Some(None) => "ok",
-        None => "",
-        Some(Some(Class::NotStarted)) => "todo",
-        Some(Some(Class::NotJudged)) => "-",
-        Some(_) => "FAIL",
+pub(crate) fn list_row(test: &Test, saved: &Statuses, has_cursor: bool) -> String {
+    let result = match saved.tests.get(&test.id) {
+        None | Some(Status::Outdated(_)) => "",
+        Some(Status::Passed { .. } | Status::Assumed) => "ok",
+        Some(Status::PartlyRun) => "part",
+        Some(Status::Failed(failure)) => match failure.class {
+            Class::NotStarted => "todo",
+            Class::NotJudged => "-",
+            _ => "FAIL",
+        },
     };
     let task = test.owning_task.map(|task| format!("task {task}: ")).unwrap_or_default();
     format!(

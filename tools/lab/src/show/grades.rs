@@ -11,8 +11,8 @@ use labtrace::report::SectionKind;
 use super::warnings::{self, NAMES, and_more, indented};
 use crate::kit::{Code, Given};
 use crate::run::grade::{Grade, Grades, is_reportable, rank};
-use crate::run::saved_grades::Changes;
 use crate::run::scenario::SEARCH_STAGES;
+use crate::run::status::Changes;
 use crate::students::up_to_lab;
 use crate::terminal::{BAD, DULL, GOOD, STRONG, clipped, fitted, labelled, painted, rendered};
 

@@ -9,7 +9,8 @@ use labtrace::report::wrap;
 
 use crate::kit::FIRST_PAGE;
 use crate::run::next_step::{self, Origin};
-use crate::run::saved_grades::{SavedGrade, SavedGrades};
+use crate::run::saved_grades::SavedFailure;
+use crate::run::status::{Status, Statuses};
 use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, cut, fitted, painted};
 
 /// The maximum number of causes and tests that are listed for the current stage.
@@ -28,7 +29,7 @@ const FAILURE_ROWS: usize = 6;
 /// Formats the progress for a terminal of this size, with the tests of the `chosen` one's stage and the `next` step.
 pub(crate) fn status(
     catalog: &Catalog,
-    last: &SavedGrades,
+    last: &Statuses,
     chosen: Option<&Test>,
     origin_of: impl Fn(&Stage) -> Origin,
     next: &str,
@@ -39,7 +40,7 @@ pub(crate) fn status(
         .stages
         .iter()
         .partition(|stage| last.counts(stage) || chosen.is_some_and(|test| test.stage() == stage.id));
-    let is_first_run = last.tests.values().all(|grade| grade.is_assumed);
+    let is_first_run = last.tests.values().all(|status| *status.last() == Status::Assumed);
     let welcome = match current {
         Some(stage) if last.tests.is_empty() => welcome(catalog, stage),
         _ => String::new(),
@@ -48,8 +49,11 @@ pub(crate) fn status(
     let optional = fitted(&optional_line(&optional), size.columns);
     let room = size.rows.saturating_sub(ROWS_TAKEN + optional.lines().count() + below.lines().count());
 
-    let has_failed =
-        |stage: &Stage| last.of_stage(&stage.id).any(|last| last.class.is_some_and(next_step::is_failure));
+    let has_failed = |stage: &Stage| {
+        last.of_stage(&stage.id)
+            .filter_map(Status::failure)
+            .any(|failure| next_step::is_failure(failure.class))
+    };
     let reserved = if current.is_some_and(has_failed) { FAILURE_ROWS } else { 0 };
     let (shown, folded) = fold(counting, current, room.saturating_sub(reserved));
     let mut stages = String::new();
@@ -59,9 +63,9 @@ pub(crate) fn status(
     }
     if !folded.is_empty() {
         let heading = format!("    {} other stages", folded.len());
-        let is_own = |stage: &&Stage| matches!(origin_of(stage), Origin::Student | Origin::Outdated);
+        let is_own = |stage: &&Stage| !matches!(origin_of(stage), Origin::Kit | Origin::Answer);
         let own: Vec<&Stage> = folded.iter().copied().filter(is_own).collect();
-        let outdated = own.iter().find(|stage| origin_of(stage) == Origin::Outdated);
+        let outdated = own.iter().find(|stage| origin_of(stage) != Origin::Student);
         stages +=
             &line(catalog, last, &heading, &own, origin_of(outdated.or(own.first()).unwrap_or(&folded[0])));
     }
@@ -101,7 +105,7 @@ fn fold<'a>(
 }
 
 /// Formats the total score of `stages` as one line.
-fn line(catalog: &Catalog, last: &SavedGrades, heading: &str, stages: &[&Stage], origin: Origin) -> String {
+fn line(catalog: &Catalog, last: &Statuses, heading: &str, stages: &[&Stage], origin: Origin) -> String {
     let tests = stages.iter().flat_map(|stage| catalog.tests_of(&stage.id));
     let judged: Vec<&Test> = tests.filter(|test| last.is_judged(&test.id)).collect();
     let passed: Vec<&&Test> = judged.iter().filter(|test| last.has_passed(&test.id)).collect();
@@ -112,6 +116,7 @@ fn line(catalog: &Catalog, last: &SavedGrades, heading: &str, stages: &[&Stage],
         Origin::Kit if passed.is_empty() => painted(DULL, "  included in the kit"),
         Origin::Answer => painted(DULL, "  from the answer"),
         Origin::Outdated => painted(DULL, "  outdated"),
+        Origin::PartlyRun => painted(DULL, "  partly run"),
         _ => String::new(),
     };
     if passed.is_empty() && matches!(origin, Origin::Kit | Origin::Answer) {
@@ -126,14 +131,14 @@ fn line(catalog: &Catalog, last: &SavedGrades, heading: &str, stages: &[&Stage],
 /// Tests that have not passed, probably for the same reason.
 struct Open<'a> {
     tests: Vec<&'a Test>,
-    last: Option<&'a SavedGrade>,
+    last: Option<&'a SavedFailure>,
 }
 
 impl Open<'_> {
     /// Formats the lines for these tests, including the first test's title or failure.
     fn lines(&self, width: usize) -> String {
         let test = self.tests[0];
-        let failure = self.last.filter(|last| last.class != Some(Class::NotStarted));
+        let failure = self.last.filter(|last| last.class != Class::NotStarted);
         let (word, words, column) = match (self.last, failure) {
             (None, _) => (painted(DULL, "not graded "), &test.title, TITLES),
             (_, None) => (painted(DULL, "not started"), &test.title, TITLES),
@@ -153,15 +158,15 @@ impl Open<'_> {
 }
 
 /// The open tests of the `chosen` one's stage, starting with it and grouped by cause; `None` if not even one fits in `room`.
-fn expanded(catalog: &Catalog, last: &SavedGrades, chosen: &Test, room: Size) -> Option<String> {
+fn expanded(catalog: &Catalog, last: &Statuses, chosen: &Test, room: Size) -> Option<String> {
     let stage = catalog.stage(chosen.stage())?;
     let mut tests: Vec<&Test> = catalog.tests_of(&stage.id).filter(|test| last.is_open(&test.id)).collect();
     tests.sort_by_key(|test| test.id != chosen.id);
     let mut open: Vec<Open<'_>> = Vec::new();
     for test in tests {
-        let last = last.tests.get(&test.id);
-        let cause = |last: Option<&SavedGrade>| {
-            last.filter(|last| last.class != Some(Class::NotStarted)).map(|last| last.cause.clone())
+        let last = last.failure(&test.id);
+        let cause = |last: Option<&SavedFailure>| {
+            last.filter(|last| last.class != Class::NotStarted).map(|last| last.cause.clone())
         };
         let alike = open.iter_mut().find(|open| cause(last).is_some() && cause(open.last) == cause(last));
         match alike {

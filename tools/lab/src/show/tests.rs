@@ -13,7 +13,8 @@ use crate::kit::todos::Todo;
 use crate::run::grade::{Grade, Grades, is_reportable};
 use crate::run::next_step::Origin;
 use crate::run::process::{SeedRun, TestRun};
-use crate::run::saved_grades::{Changes, SavedGrade, SavedGrades};
+use crate::run::saved_grades::{SavedFailure, SavedGrade};
+use crate::run::status::{Changes, Status, Statuses};
 use crate::run::traces::PackedTrace;
 use crate::students::sample_catalog;
 use crate::terminal::Size;
@@ -79,6 +80,7 @@ fn run(id: &str, outcome: Outcome) -> TestRun {
         report: None,
         outcome,
         has_died: false,
+        fatal_seed: None,
         usage: None,
         is_skipped: false,
     }
@@ -233,12 +235,12 @@ fn the_first_failure_while_other_tests_run() {
 #[test]
 fn the_progress_in_the_middle_of_a_stage() {
     let catalog = sample_catalog();
-    let mut last = SavedGrades::default();
+    let mut last = Statuses::default();
     for test in catalog.tests_of("2a") {
-        last.tests.insert(test.id.clone(), remembered(Outcome::Passed));
+        last.set(&test.id, remembered(Outcome::Passed));
     }
     for test in catalog.tests_of("2b") {
-        last.tests.insert(test.id.clone(), remembered(outcome(&test.id)));
+        last.set(&test.id, remembered(outcome(&test.id)));
     }
     check(
         "screen-status",
@@ -255,7 +257,7 @@ fn the_progress_in_the_middle_of_a_stage() {
         "screen-status-at-first",
         &status(
             &catalog,
-            &SavedGrades::default(),
+            &Statuses::default(),
             catalog.tests.first(),
             |_| Origin::Student,
             "Next: 2a::vote_table\n",
@@ -264,7 +266,7 @@ fn the_progress_in_the_middle_of_a_stage() {
     );
     let with_raft = status(
         &catalog,
-        &SavedGrades::default(),
+        &Statuses::default(),
         None,
         |stage| if stage.lab() == "2" { Origin::Kit } else { Origin::Student },
         "",
@@ -277,14 +279,14 @@ fn the_progress_in_the_middle_of_a_stage() {
 fn the_progress_leaves_room_for_cargo_and_the_prompt_in_every_stage() {
     let catalog = Catalog::load().unwrap();
     let verbose = Outcome::Failed(failure(Class::Safety, "a rule", Evidence::Line, &"word ".repeat(500)));
-    let mut last = SavedGrades::default();
+    let mut last = Statuses::default();
     for stage in &catalog.stages {
         let first = catalog.tests_of(&stage.id).next();
         for result in [outcome("2b::sends_entries"), outcome("2b::resends"), verbose.clone(), Outcome::Passed]
         {
-            last.tests.extend(
-                catalog.tests_of(&stage.id).map(|test| (test.id.clone(), remembered(result.clone()))),
-            );
+            for test in catalog.tests_of(&stage.id) {
+                last.set(&test.id, remembered(result.clone()));
+            }
             for (current, lines) in [(first, 2), (first, 9), (first, 40), (None, 4)] {
                 let screen = status(
                     &catalog,
@@ -308,10 +310,10 @@ fn the_progress_leaves_room_for_cargo_and_the_prompt_in_every_stage() {
 
 #[test]
 fn stages_that_do_not_fit_share_a_line() {
-    let (catalog, mut last) = (sample_catalog(), SavedGrades::default());
+    let (catalog, mut last) = (sample_catalog(), Statuses::default());
     for test in &catalog.tests {
         let result = if test.stage() == "4c" { outcome("2b::resends") } else { Outcome::Passed };
-        last.tests.insert(test.id.clone(), remembered(result));
+        last.set(&test.id, remembered(result));
     }
     let next = "Next: 4C\n      cargo lab replay\n      cargo lab hint\n";
     check(
@@ -323,38 +325,27 @@ fn stages_that_do_not_fit_share_a_line() {
 #[test]
 fn a_test_gets_further_only_if_its_last_todo_is_gone() {
     let id = "2b::sends_entries";
-    let after = |last: SavedGrade, todos: &[Todo]| {
-        let mut before = SavedGrades::default();
-        before.tests.insert(id.to_owned(), last);
+    let same = remembered(outcome(id)).unwrap();
+    let after = |last: SavedFailure, todos: &[Todo]| {
+        let [old, new] = [last, same.clone()].map(|failure| Status::Failed(Box::new(failure)));
         let mut changed = Changes::default();
-        changed.add(&before, sample_catalog().test(id).unwrap(), &remembered(outcome(id)), todos);
+        changed.add(sample_catalog().test(id).unwrap(), Some(&old), &new, todos);
         anstream::adapter::strip_str(&changes(&changed, 1, WIDTH)).to_string()
     };
-    let same = remembered(outcome(id));
     let earlier =
-        SavedGrade { summary: "write this next, in raft.rs:7:9: 2B: append".into(), ..same.clone() };
+        SavedFailure { summary: "write this next, in raft.rs:7:9: 2B: append".into(), ..same.clone() };
     assert_eq!(
         after(earlier.clone(), &[]),
         "Progress: 2b::sends_entries now gets further, to the next `todo!`\n"
     );
     assert_eq!(after(earlier, &[Todo { path: "raft.rs".into(), line: 7, text: "2B: append".into() }]), "");
-    assert_eq!(after(same, &[]), "");
+    assert_eq!(after(same.clone(), &[]), "");
 }
 
-fn remembered(outcome: Outcome) -> SavedGrade {
-    let failure = match outcome {
-        Outcome::Passed => None,
-        Outcome::Failed(failure) => Some(failure),
-    };
-    SavedGrade {
-        class: failure.as_ref().map(|failure| failure.class),
-        summary: failure.as_ref().map(|failure| failure.summary.clone()).unwrap_or_default(),
-        is_line: failure.as_ref().is_some_and(|failure| failure.evidence == Evidence::Line),
-        evidence: failure.as_ref().map(|failure| failure.evidence),
-        cause: failure.map(|failure| failure.cause).unwrap_or_default(),
-        seed: Some(3),
-        ..SavedGrade::default()
-    }
+fn remembered(outcome: Outcome) -> Option<SavedFailure> {
+    let Outcome::Failed(failure) = outcome else { return None };
+    let saved = SavedFailure::saying(failure.class, &failure.summary);
+    Some(SavedFailure { evidence: Some(failure.evidence), cause: failure.cause, ..saved })
 }
 
 /// A run with five servers and a client.
@@ -422,8 +413,10 @@ fn a_watched_stage_never_takes_more_than_the_screen() {
     let changes = Changes { green: vec!["2b::append_table".into()], ..Changes::default() };
     let warning = "labraft/src/raft.rs:80: `std::thread::sleep` blocks all servers in real time; use \
                    `labrpc::thread::sleep`";
-    let (grades, mut saved) = (grades(&catalog), SavedGrades::default());
-    grades.0.iter().for_each(|grade| saved.insert(&grade.test, SavedGrade::of(grade, "")));
+    let (grades, mut saved) = (grades(&catalog), Statuses::default());
+    for grade in &grades.0 {
+        saved.set(&grade.test.id, SavedGrade::of(grade, "", "").failures.pop());
+    }
     let report = grades.reportable(catalog.test("2b::resends")).and_then(Grade::report).unwrap();
     let shown = WatchScreen {
         warnings: vec![warning.into()],
@@ -485,10 +478,10 @@ fn the_chosen_failure_comes_first_and_a_todo_needs_no_report() {
 
 #[test]
 fn the_heading_of_watch_shows_the_task_and_marks_outdated_points() {
-    let (catalog, mut saved) = (&sample_catalog(), SavedGrades::default());
+    let (catalog, mut saved) = (&sample_catalog(), Statuses::default());
     let written = catalog.tests_of("2b").filter(|test| test.task.is_some_and(|task| task < 6));
     for test in written {
-        saved.insert(test, SavedGrade::default());
+        saved.set(&test.id, None);
     }
     let draw = |screen: &WatchScreen<'_>| {
         let stage = screen.stage;
@@ -498,12 +491,12 @@ fn the_heading_of_watch_shows_the_task_and_marks_outdated_points() {
     let mut screen = WatchScreen { task: catalog.test("2b::backs_up"), ..watch_screen(catalog, &saved) };
     let shown = draw(&screen);
     assert!(shown.contains("task 6 of 6 [#####>]") && !shown.contains("(old)"), "{shown}");
-    screen.grades = SavedGrades::default();
+    screen.grades = Statuses::default();
     assert_eq!(draw(&screen), shown.replace("points", "points (old)"));
 }
 
 /// An empty screen of 2B.
-fn watch_screen<'a>(catalog: &'a Catalog, grades: &SavedGrades) -> WatchScreen<'a> {
+fn watch_screen<'a>(catalog: &'a Catalog, grades: &Statuses) -> WatchScreen<'a> {
     WatchScreen {
         compiler_warning: None,
         offers: Vec::new(),

@@ -5,7 +5,7 @@ use labtrace::report::Report;
 
 use super::changes;
 use crate::run::next_step::{failure, offer_stages};
-use crate::run::saved_grades::{Changes, SavedGrades};
+use crate::run::status::{Changes, Statuses};
 use crate::terminal::{BAD, DULL, GOOD, STRONG, clipped, fitted, painted, rendered};
 
 /// The maximum number of changed tests to list.
@@ -29,9 +29,9 @@ pub(crate) struct WatchScreen<'a> {
     pub(crate) also_failing: Option<String>,
     /// One line about how to leave the failure for later.
     pub(crate) way_on: Option<String>,
-    pub(crate) grades: SavedGrades,
+    pub(crate) grades: Statuses,
     /// The same, with outdated grades for the tests that are about to run.
-    pub(crate) expected: SavedGrades,
+    pub(crate) expected: Statuses,
     /// True if the stage is under way, and its long tests wait for its checkpoints.
     pub(crate) do_long_tests_wait: bool,
     /// Warnings about real clocks, threads and locks.

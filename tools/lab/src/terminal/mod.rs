@@ -9,7 +9,7 @@ pub mod question;
 
 use std::fmt::Display;
 use std::io::{BufRead, ErrorKind, IsTerminal, Write};
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
@@ -30,16 +30,15 @@ pub const DULL: Style = AnsiColor::Yellow.on_default();
 /// The style for headings.
 pub const STRONG: Style = Style::new().bold();
 
-/// The exit code after the reader has closed standard output.
-static ON_CLOSED_PIPE: AtomicU8 = AtomicU8::new(0);
+static IS_OUTPUT_CLOSED: AtomicBool = AtomicBool::new(false);
 
-/// Sets the exit code for a closed pipe, for commands whose success must mean that every test passed.
-pub(crate) fn exit_on_closed_pipe_with(code: u8) {
-    ON_CLOSED_PIPE.store(code, Ordering::Relaxed);
+/// True once the reader of standard output has gone, as `head` does.
+pub(crate) fn is_output_closed() -> bool {
+    IS_OUTPUT_CLOSED.load(Ordering::Relaxed)
 }
 
-/// Prints to standard output. If that fails, the process exits: by default with code 0 if the reader closed the pipe,
-/// and otherwise with the reason and code 3.
+/// Prints to standard output. If the reader has closed the pipe, the command goes on, so that it saves its results and
+/// ends with its verdict. On any other error, the process exits with the reason and code 3.
 pub fn put(text: impl Display) {
     let mut out = anstream::stdout().lock();
     end_unless_printed(write!(out, "{text}").and_then(|()| out.flush()));
@@ -54,7 +53,8 @@ pub fn put_bytes(bytes: &[u8]) {
 fn end_unless_printed(printed: std::io::Result<()>) {
     let Err(error) = printed else { return };
     if error.kind() == ErrorKind::BrokenPipe {
-        std::process::exit(ON_CLOSED_PIPE.load(Ordering::Relaxed).into());
+        IS_OUTPUT_CLOSED.store(true, Ordering::Relaxed);
+        return;
     }
     print_error(&Error::Kit(format!("the output is incomplete, because it cannot be written:\n  {error}")));
     std::process::exit(KIT_FAILED.into());

@@ -120,10 +120,15 @@ fn repeat(run: RunSpec<'_>, config: Config, recorded: SeedRun, inspection: Inspe
     /// Formatting the largest state that is watched takes a fraction of this CPU time.
     const STUCK_AFTER: Duration = Duration::from_secs(2);
     let (_alone, enforced) = (ONE_RERUN.lock(), recorded.enforced);
+    let muted = recorded.muted.clone();
     *REPEATED.lock() = Some(recorded);
-    let config =
-        Config { record: Recording::Details, stuck_after: config.stuck_after.min(STUCK_AFTER), ..config };
-    let rerun = simulate(run, config, enforced, inspection);
+    let config = Config {
+        record: Recording::Details,
+        stuck_after: config.stuck_after.min(STUCK_AFTER),
+        muted_log_lines: muted.iter().map(|muted| muted.line.clone()).collect(),
+        ..config
+    };
+    let rerun = simulate(run, config, enforced, inspection).without(muted);
     (rerun, REPEATED.lock().take().expect("only a fatal failure takes it"))
 }
 
@@ -160,7 +165,9 @@ pub(crate) fn diagnosed(run: RunSpec<'_>, config: Config, recorded: SeedRun, foc
         ]);
     }
     let mut rerun = None;
+    let panicked = Arc::new(Mutex::new(None));
     for plan in plans {
+        let plan = Inspection { panicked: panicked.clone(), ..plan };
         (rerun, recorded) = inspect(run, &config, recorded, plan);
         if rerun.is_some() {
             break;
@@ -176,6 +183,11 @@ pub(crate) fn diagnosed(run: RunSpec<'_>, config: Config, recorded: SeedRun, foc
         rerun => trace.add_variables(rerun),
     }
     note_gap(trace, gap);
+    if let Some(line) = panicked.lock().take() {
+        trace.note_omission(&format!(
+            "some values are left out, because their `Debug` panicked at {line}. This costs no points."
+        ));
+    }
     if is_watched && trace.watching() == Watching::Available && labrpc::is_std_seeded() {
         trace.set_watching(Watching::Failed);
     }

@@ -15,6 +15,11 @@ use crate::limits::{
 use crate::rule::{self, Rule};
 use crate::violation::Violation;
 
+/// The fewest seeds from which a median is judged. A class has this many hidden seeds by default.
+pub(crate) fn sample_min(test: &Test) -> u64 {
+    test.seeds.min(10)
+}
+
 /// A limit that applies to the median over the seeds, because a single seed could exceed it by chance.
 struct MedianLimit {
     measure: &'static str,
@@ -132,9 +137,23 @@ pub(crate) struct Exceeded {
     /// The seed that produced the median.
     pub(crate) seed: u64,
     pub(crate) violation: Violation,
+    value: f64,
+    at_most: f64,
 }
 
 impl Exceeded {
+    /// What a run of too few seeds shows.
+    pub(crate) fn without_verdict(&self) -> Violation {
+        let Exceeded { measure, seed, violation, value, at_most } = self;
+        let seen = format!(
+            "seed {seed} is slow: its {measure} is {}, and the limit is {at_most}.\nExpected: {}.\n\
+             The limit applies to the median over the test's seeds, so this is no verdict.",
+            rounded(*value),
+            violation.expected,
+        );
+        Violation { seen, ..violation.clone() }
+    }
+
     /// The violation, dated to the metric's last measurement in a recorded run of the seed.
     pub(crate) fn located_in(self, recorded: &SeedRun) -> Violation {
         let is_meant =
@@ -153,7 +172,7 @@ pub(crate) fn exceeded(test: &Test, metrics: &mut BTreeMap<String, Vec<(f64, u64
         let rule = limit.rules.iter().find(|rule| rule.is_owned_by(test)).unwrap_or(&limit.rules[0]);
         (median > limit.at_most).then(|| {
             let violation = Violation::new(*rule, limit.expected, limit.seen.replace("{}", &rounded(median)));
-            Exceeded { measure: limit.measure, seed, violation }
+            Exceeded { measure: limit.measure, seed, violation, value: median, at_most: limit.at_most }
         })
     };
     MEDIAN_LIMITS.iter().filter_map(check).collect()

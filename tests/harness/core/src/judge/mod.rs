@@ -4,7 +4,7 @@
 //!
 //! - no seed's run ends with a violation (`run.rs`), and none has a tolerated one of a rule that this test owns;
 //! - the runs that are repeated come out the same;
-//! - no metric's median exceeds a limit that this test owns (`medians.rs`).
+//! - no metric's median exceeds a limit that this test owns, if there are enough seeds to tell (`medians.rs`).
 //!
 //! `simulator_failure.rs` turns a panic or a deadlock into a violation, and `unwritten.rs` decides whether a `todo!` explains one.
 
@@ -48,7 +48,7 @@ pub(crate) struct Judge<'a> {
 impl Judge<'_> {
     /// Runs seeds until one fails. Returns the verdict and the last run, or `None` if there are no seeds.
     ///
-    /// `passed` gets each earlier run. `warn` gets the first violation of each rule that another test owns.
+    /// `passed` gets each earlier run. `warn` gets the first violation of each rule that costs this run no points.
     pub(crate) fn judge(
         self,
         seeds: SeedRange,
@@ -58,7 +58,7 @@ impl Judge<'_> {
         let test = self.run.test;
         let mut warned = Vec::new();
         let mut warn = |violation: &Violation, seed| {
-            if !violation.rule.is_owned_by(test) && !warned.contains(&violation.rule) {
+            if !warned.contains(&violation.rule) {
                 warned.push(violation.rule);
                 warn(violation.to_warning(test, seed));
             }
@@ -66,7 +66,7 @@ impl Judge<'_> {
         let mut metrics: BTreeMap<String, Vec<(f64, u64)>> = BTreeMap::new();
         for seed in seeds.first..=seeds.last {
             let run = self.first_run(seed);
-            for violation in &run.warnings {
+            for violation in run.warnings.iter().filter(|violation| !violation.rule.is_owned_by(test)) {
                 warn(violation, seed);
             }
             let is_repeated = match run.outcome {
@@ -84,11 +84,16 @@ impl Judge<'_> {
                 metrics.entry(name.clone()).or_default().push((*value, seed));
             }
             if seed == seeds.last {
-                let medians = exceeded(test, &mut metrics);
-                for median in &medians {
-                    warn(&median.violation, median.seed);
+                let is_enough = seeds.count() >= medians::sample_min(test);
+                let mut owned = None;
+                for median in exceeded(test, &mut metrics) {
+                    match (is_enough, median.violation.rule.is_owned_by(test)) {
+                        (true, true) => owned = owned.or(Some(median)),
+                        (true, false) => warn(&median.violation, median.seed),
+                        (false, true) => warn(&median.without_verdict(), median.seed),
+                        (false, false) => {}
+                    }
                 }
-                let owned = medians.into_iter().find(|median| median.violation.rule.is_owned_by(test));
                 return Some((owned.map_or(Verdict::Passed, Verdict::MedianExceeded), run));
             }
             passed(&run);
@@ -96,17 +101,17 @@ impl Judge<'_> {
         None
     }
 
-    /// The run that decides a seed. A recorded one does, unless recording makes it pass in another way.
+    /// The plain run decides a seed. A recorded run that equals it takes its place.
     fn first_run(self, seed: u64) -> SeedRun {
-        if !self.is_recorded {
-            return run_seed(self.run, seed);
-        }
-        let recorded = record_seed(self.run, seed);
-        if recorded.outcome.is_err() {
-            return recorded;
-        }
+        let recorded = self.is_recorded.then(|| record_seed(self.run, seed));
         let plain = run_seed(self.run, seed);
-        if plain.trace_hash == recorded.trace_hash { recorded } else { plain }
+        let rule = |run: &SeedRun| run.outcome.as_ref().err().map(|violation| violation.rule);
+        match recorded {
+            Some(recorded) if recorded.trace_hash == plain.trace_hash && rule(&recorded) == rule(&plain) => {
+                recorded
+            }
+            _ => plain,
+        }
     }
 }
 

@@ -86,6 +86,18 @@ pub(crate) struct SeedRun {
     pub(crate) is_in_races: bool,
     /// True if the run ended because a thread waited for a lock that it held itself.
     pub(crate) is_self_deadlock: bool,
+    /// The log line that had not finished when the run ended.
+    unfinished_log_line: Option<String>,
+    /// The log lines that the run has left out.
+    pub(crate) muted: Vec<MutedLine>,
+}
+
+/// A log line that fails a run only while it is recorded.
+#[derive(Clone, Debug)]
+pub(crate) struct MutedLine {
+    pub(crate) line: String,
+    /// The summary of that failure.
+    failure: String,
 }
 
 impl SeedRun {
@@ -110,8 +122,27 @@ impl SeedRun {
             is_in_setup: false,
             is_in_races: false,
             is_self_deadlock: false,
+            unfinished_log_line: None,
+            muted: Vec::new(),
         };
         (ended, violation)
+    }
+
+    /// Notes that this run has left out these log lines.
+    pub(crate) fn without(mut self, muted: Vec<MutedLine>) -> SeedRun {
+        if let Some(trace) = &mut self.trace {
+            for MutedLine { line, failure } in &muted {
+                trace.note_omission(&format!(
+                    "the log line at {line} is left out. Only a recorded run evaluates it, so this costs no points: \
+                     {failure}"
+                ));
+            }
+        }
+        SeedRun { muted, ..self }
+    }
+
+    fn summary(&self) -> Option<String> {
+        self.outcome.as_ref().err().map(Violation::summary)
     }
 
     pub(crate) fn is_unwritten(&self) -> bool {
@@ -133,9 +164,25 @@ pub(crate) fn record_seed(run: RunSpec<'_>, seed: u64) -> SeedRun {
     run_with(run, Config { record: Recording::Details, ..Config::new(seed) })
 }
 
+/// Runs a seed. If a log line makes a recorded run fail, the result is a run without that line, like the plain one.
+pub(crate) fn run_with(run: RunSpec<'_>, mut config: Config) -> SeedRun {
+    let mut muted = Vec::new();
+    let mut result = run_to_verdict(run, config.clone());
+    while let Some((line, failure)) = result.unfinished_log_line.clone().zip(result.summary()) {
+        config.muted_log_lines.push(line.clone());
+        let again = run_to_verdict(run, config.clone());
+        if again.trace_hash == result.trace_hash && again.summary() == result.summary() {
+            break;
+        }
+        muted.push(MutedLine { line, failure });
+        result = again;
+    }
+    result.without(muted)
+}
+
 /// Runs a seed to its end. If the only violations were tolerated, but the test owns one of their rules, the result is a
 /// second run that ends at that violation. It also explains more than an exhausted budget does.
-pub(crate) fn run_with(run: RunSpec<'_>, config: Config) -> SeedRun {
+fn run_to_verdict(run: RunSpec<'_>, config: Config) -> SeedRun {
     let whole = simulate(run, config.clone(), None, Inspection::default());
     let owned = whole.warnings.iter().map(|warning| warning.rule).find(|rule| rule.is_owned_by(run.test));
     match owned {
@@ -229,6 +276,8 @@ pub(crate) fn simulate(
                 is_in_setup: outputs.setups.load(Ordering::Relaxed) > 0,
                 is_in_races: outputs.is_in_races.load(Ordering::Relaxed),
                 is_self_deadlock,
+                unfinished_log_line: diagnostics.unfinished_log_line,
+                muted: Vec::new(),
             }
         }
         Err(_) => SeedRun {
@@ -245,6 +294,8 @@ pub(crate) fn simulate(
             is_in_setup: false,
             is_in_races: false,
             is_self_deadlock: false,
+            unfinished_log_line: None,
+            muted: Vec::new(),
         },
     }
 }

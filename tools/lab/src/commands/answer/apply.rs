@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use labgrading::{Catalog, Lab, SeedRange, Stage, Test};
+use labgrading::{Catalog, Lab, Stage, Test};
 use laboutput::shown;
 
 use super::history::{History, Labs, changes};
@@ -108,7 +108,7 @@ impl Apply<'_> {
         tell(&format!("You have edited lab {}. Grading it on {}.", lab.id, names(&stages)));
         for stage in stages {
             let tests: Vec<&Test> = self.catalog.tests_of(&stage.id).collect();
-            let seeds = |test: &Test| SeedRange { first: 1, last: test.seeds };
+            let seeds = |test: &Test| test.default_seeds();
             let binaries = match build::stages(
                 self.catalog,
                 self.kit,
@@ -132,7 +132,10 @@ impl Apply<'_> {
                 ));
                 return Ok(false);
             }
-            saved_grades::store(self.kit, saved_grades::of_run(&binaries, &grades))?;
+            saved_grades::store(
+                self.kit,
+                &saved_grades::of_run(&binaries, &grades, &self.kit.tests_hash()?),
+            )?;
         }
         tell("It passes, so it stays as it is.");
         Ok(true)

@@ -158,10 +158,10 @@ fn named_task(catalog: &Catalog, name: &str) -> Result<Option<Task>, Error> {
 pub(super) fn current_place<'a>(work: &Work<'a>, is_for_apply: bool) -> Result<Place<'a>, Error> {
     match work.position() {
         Position::At(place) if !(place.is_outdated && is_for_apply) => Ok(place),
-        Position::Finished => Err(Error::Usage(
-            "no task is left\nTo compare a stage with the model solution, name it: cargo lab answer 2b"
-                .into(),
-        )),
+        Position::Finished => Err(Error::Usage(match work.failures_off_route("answer") {
+            Some(failures) => format!("no stage is chosen\n{}", failures.trim_end()),
+            None => "no task is under way\nTo compare a stage with the model solution, name it: cargo lab answer 2b".into(),
+        })),
         _ => Err(Error::Usage(format!(
             "cannot tell your task\n{RUN_THE_TESTS}\nOr name the task: cargo lab answer 2b 3"
         ))),

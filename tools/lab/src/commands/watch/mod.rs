@@ -69,7 +69,7 @@ fn print_results<'a>(scheduler: &mut Scheduler<'_, 'a>, mut guide: Guide<'a>, ev
     let mut warnings = 0;
     let mut body = None;
     let mut has_news = true;
-    while !interrupt::is_quitting() {
+    while !interrupt::is_quitting() && !terminal::is_output_closed() {
         if scheduler.poll_files(&mut guide) {
             warnings = 0;
             body = None;

@@ -1,6 +1,6 @@
 //! One round of grading: builds one version of the code, and runs one batch of tests on it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use labgrading::{Catalog, SeedRange, Test};
 
@@ -10,6 +10,7 @@ use crate::build::Binaries;
 use crate::error::Error;
 use crate::kit::{Code, Kit, ungraded};
 use crate::run::grade::{Grade, Grades, is_reportable};
+use crate::run::next_step::Work;
 use crate::run::runner;
 use crate::run::saved_grades::{self, SavedGrade};
 use crate::{build, lint};
@@ -18,6 +19,10 @@ pub(super) struct Round<'a> {
     catalog: &'a Catalog,
     kit: &'a Kit,
     tests: Vec<&'a Test>,
+    /// The seeds of each test, by its ID.
+    seeds: BTreeMap<&'a str, Vec<SeedRange>>,
+    /// The hash of the kit's tests.
+    tests_hash: String,
     /// True if failures get their full reports, however long that takes.
     is_in_full: bool,
     /// The student's modules that the tests are built from.
@@ -30,12 +35,23 @@ impl<'a> Round<'a> {
     pub(super) fn new(
         catalog: &'a Catalog,
         kit: &'a Kit,
+        work: &Work<'a>,
         tests: Vec<&'a Test>,
         is_in_full: bool,
         files: Snapshot,
     ) -> Round<'a> {
         let modules = tests.iter().flat_map(|test| Code::STUDENT.students_modules(test.lab())).collect();
-        Round { catalog, kit, tests, is_in_full, modules, files }
+        let seeds = tests.iter().map(|test| (test.id.as_str(), work.seeds(test))).collect();
+        Round {
+            catalog,
+            kit,
+            tests,
+            seeds,
+            tests_hash: work.version.tests.clone(),
+            is_in_full,
+            modules,
+            files,
+        }
     }
 
     /// Publishes the warnings, and then the compiler's errors or the grades. A cancelled round just stops.
@@ -63,10 +79,10 @@ impl<'a> Round<'a> {
         let binaries = build::stages(self.catalog, self.kit, &self.tests, Code::STUDENT, Some(errors))?;
         let binaries = if self.is_in_full { binaries } else { binaries.with_quick_reports() };
         publish(Update::Built { warning: binaries.warning.clone() });
-        let seeds = |test: &Test| SeedRange { first: 1, last: test.seeds };
+        let seeds = |test: &Test| self.seeds[test.id.as_str()].clone();
         // Checkpoints are ranked against each other, so they are published together. A long test is news on its own.
         let mut stored = Ok(());
-        let mut grades = runner::all(&self.tests, &binaries, seeds, |grade| {
+        let tell = |grade: &Grade| {
             for warning in grade.warnings() {
                 // No test ever fails for this, so a learner would first meet it in a real cluster.
                 if warning.rule_name() == "WORKS_ON_REAL_THREADS" {
@@ -76,7 +92,8 @@ impl<'a> Round<'a> {
             if stored.is_ok() && !grade.test.is_checkpoint {
                 stored = self.store(&binaries, &Grades(vec![grade.clone()])).map(publish);
             }
-        })?;
+        };
+        let mut grades = runner::all_with_early_failures(&self.tests, &binaries, seeds, None, tell, |_| {})?;
         grades.0.retain(|grade| grade.test.is_checkpoint);
         stored.and_then(|()| self.store(&binaries, &grades)).map(publish)
     }
@@ -88,10 +105,10 @@ impl<'a> Round<'a> {
             return Err(Error::Interrupted("the code has changed".into()));
         }
         grades.keep_traces(self.kit)?;
-        saved_grades::store(self.kit, saved_grades::of_run(binaries, grades))?;
+        saved_grades::store(self.kit, &saved_grades::of_run(binaries, grades, &self.tests_hash))?;
         let result = |grade: &Grade| TestResult {
             id: grade.test.id.clone(),
-            grade: SavedGrade::of(grade, binaries.source(&grade.test)),
+            grade: SavedGrade::of(grade, binaries.source(&grade.test), &self.tests_hash),
             report: grade.report().filter(|_| is_reportable(grade)),
         };
         Ok(Update::Graded(grades.0.iter().map(result).collect()))

@@ -118,7 +118,14 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
         if !tests.is_empty() {
             interrupt::clear_cancellation();
             let is_in_full = guide.test_to_explain().is_some_and(|test| test.id == tests[0].id);
-            let round = Round::new(self.catalog, self.kit, tests, is_in_full, self.poller.current().clone());
+            let round = Round::new(
+                self.catalog,
+                self.kit,
+                guide.work(),
+                tests,
+                is_in_full,
+                self.poller.current().clone(),
+            );
             let reporter = Reporter(self.queue.clone());
             self.running = Some(guide.work().version.clone());
             self.thread = Some(self.scope.spawn(move || round.run(&|update| reporter.publish(update))));

@@ -398,7 +398,7 @@ mod tests {
     use super::super::guide::{TestResult, Update};
     use super::*;
     use crate::run::next_step::{Version, Work};
-    use crate::run::saved_grades::{SavedGrade, SavedGrades};
+    use crate::run::saved_grades::{SavedFailure, SavedGrade, SavedGrades};
     use crate::students::sample_catalog;
 
     const WIDE: Size = Size { columns: 120, rows: 24 };
@@ -415,7 +415,7 @@ mod tests {
     /// Makes a test fail, with a report of 50 lines that each begin with `word`.
     fn fail(session: &mut Session<'_>, id: &str, word: &str) {
         let lines: Vec<String> = (1..=50).map(|number| format!("{word} {number}.")).collect();
-        let grade = SavedGrade { source: "hash".into(), ..SavedGrade::violating("ONE_VOTE", Evidence::Act) };
+        let grade = SavedGrade::failing("hash", SavedFailure::violating("ONE_VOTE", Evidence::Act));
         let result = TestResult { id: id.into(), grade, report: Some(Report::from_text(&lines.join("\n"))) };
         session.guide.update(&version(), Update::Graded(vec![result]));
         session.refresh();

@@ -2,13 +2,14 @@
 
 use labgrading::{END_OF_CORE, Stage, Test};
 
+use super::Work;
 use super::ranking::last_working_task;
-use super::{Position, Work};
+use super::version::Git;
 use crate::kit::prerequisites::builds_on;
 use crate::run::scenario::SEARCH_STAGES;
+use crate::run::status::{Regression, Status};
 
-/// The number of seeds needed to expose most rare failures.
-const MANY_SEEDS: u64 = 1000;
+const MANY_SEEDS: u64 = Regression::LONG_RUN_MIN;
 
 /// Where the course ends for a learner who submits nothing.
 const LAST_PAGE: &str = "To check what you have learned, read handouts/src/done.md\n";
@@ -31,10 +32,6 @@ impl<'a> Work<'a> {
     pub(crate) fn completion(&self, suffix: &str) -> String {
         let stages = if self.is_course_complete() { Vec::new() } else { self.completed() };
         let Some((stage, earlier)) = stages.split_last() else { return String::new() };
-        if let Some(text) = self.missing_seeds(&stages, suffix) {
-            // Without a next stage, `finished` says the same.
-            return if matches!(self.position(), Position::Finished) { String::new() } else { text };
-        }
         let id = &stage.id;
         let upper = id.to_uppercase();
         let points = self.points(|test| test.stage() == stage.id);
@@ -43,18 +40,24 @@ impl<'a> Work<'a> {
             let names: Vec<String> = earlier.iter().map(|stage| stage.id.to_uppercase()).collect();
             text += &format!("Now complete: {}.\n", names.join(", "));
         }
-        let init = if self.version.needs_git_init { "git init\n      " } else { "" };
-        text += &format!(
-            "{upper} is complete, with {points} of {points} points. Commit it:\n      \
-             {init}git add .\n      git commit -m \"{upper}\"\n"
-        );
+        text += &format!("{upper} is complete, with {points} of {points} points.");
+        let commit = format!("      git add .\n      git commit -m \"{upper}\"\n");
+        text += &match self.version.git {
+            Git::NoRepository => format!(" Commit it:\n      git init\n{commit}"),
+            Git::Uncommitted => format!(" Commit it:\n{commit}"),
+            Git::Clean => "\n".into(),
+        };
         if self.version.answers.contains(id) {
             text += &format!("Compare it with the model solution:\n      cargo lab answer {id}\n");
         }
         if SEARCH_STAGES.contains(&id.as_str()) && stage.lab() == "2" {
             text += &format!("Watch your cluster in a browser:\n      cargo lab play{suffix}\n");
         }
-        if self.current.of_stage(id).any(|last| last.passed < MANY_SEEDS) {
+        if self
+            .current
+            .of_stage(id)
+            .any(|status| !matches!(status, Status::Passed { seeds: MANY_SEEDS.., .. }))
+        {
             text += &rare_failures(id, suffix);
         }
         if id == END_OF_CORE {
@@ -65,43 +68,48 @@ impl<'a> Work<'a> {
 
     /// Describes the next step when no tests remain. The work is complete only if the current files have passed.
     pub(crate) fn finished(&self, suffix: &str) -> String {
-        let old = self.stages_to_regrade();
-        if !old.is_empty() {
-            return format!(
+        let mut left = self.stages_to_regrade();
+        if !left.is_empty() {
+            // `reservations` names the others.
+            left.retain(|stage| !self.is_partly_run(stage));
+            let ids: Vec<&str> = left.iter().map(|stage| stage.id.as_str()).collect();
+            let text = format!(
                 "Some stages have not been graded since your last edit.\nNext: cargo lab test {}{suffix}\n",
-                old.join(" ")
+                ids.join(" ")
             );
-        }
-        let stages: Vec<&Stage> = self.own_stages().collect();
-        if let Some(text) = self.missing_seeds(&stages, suffix) {
-            return text;
+            return if ids.is_empty() { String::new() } else { text };
         }
         if self.is_course_complete() {
             return self.summary(suffix);
         }
-        if !self.version.answers.is_empty() {
-            return format!("Every required stage is complete.\n{LAST_PAGE}");
-        }
-        format!(
-            "Every required stage is complete. Look for rare failures, and then submit:\n      \
-             cargo lab test --seeds {MANY_SEEDS}{suffix}\n      cargo lab submit\n"
-        )
+        let failures = self.failures_off_route("watch").unwrap_or_default();
+        failures + &self.end_of_route(suffix)
     }
 
-    /// Says which of these stages have passed only on fewer seeds than the default, if any have.
-    fn missing_seeds(&self, stages: &[&Stage], suffix: &str) -> Option<String> {
-        let ids = stages.iter().map(|stage| stage.id.as_str());
-        let is_short =
-            |test: &Test| self.current.tests.get(&test.id).is_some_and(|grade| grade.is_short(test));
-        let ids: Vec<&str> = ids.filter(|id| self.catalog.tests_of(id).any(is_short)).collect();
-        if ids.is_empty() {
-            return None;
+    /// What follows once the route has passed, and only optional stages are left.
+    fn end_of_route(&self, suffix: &str) -> String {
+        let of_labs = self.of_optional_labs();
+        if let Some(stage) = of_labs.iter().find(|stage| !self.is_done(&stage.id)) {
+            let Stage { id, title, chapter, .. } = stage;
+            return format!("Lab {} goes on with {} {title}, in {chapter}\n", stage.lab(), id.to_uppercase());
         }
-        Some(format!(
-            "{} passed, but on fewer seeds than the default. Run all of them:\n      cargo lab test {}{suffix}\n",
-            ids.join(", ").to_uppercase(),
-            ids.join(" ")
-        ))
+        let achieved = match of_labs.last() {
+            Some(last) => {
+                let points = self.points(|test| test.lab() == last.lab());
+                format!(
+                    "Lab {} is complete, with {points} points, and so is every required stage.",
+                    last.lab()
+                )
+            }
+            None => "Every required stage is complete.".into(),
+        };
+        if !self.version.answers.is_empty() {
+            return format!("{achieved}\n{LAST_PAGE}");
+        }
+        format!(
+            "{achieved} Look for rare failures, and then submit:\n      \
+             cargo lab test --seeds {MANY_SEEDS}{suffix}\n      cargo lab submit\n"
+        )
     }
 
     /// The commands that start the optional stages which are open, unless a finished stage must be graded again first.
@@ -126,7 +134,12 @@ impl<'a> Work<'a> {
             }
         }
         if self.version.answers.is_empty() {
-            text += "Commit your work, and pack it for submission:\n      cargo lab submit\n";
+            let start = if self.version.git == Git::Clean {
+                "Pack your work"
+            } else {
+                "Commit your work, and pack it"
+            };
+            text += &format!("{start} for submission:\n      cargo lab submit\n");
         }
         if let Some(Stage { id, .. }) = self.own_stages().last() {
             text += &rare_failures(id, suffix);
@@ -147,13 +160,16 @@ impl<'a> Work<'a> {
             self.own_stages().filter(|stage| !self.latest.is_done(self.catalog, &stage.id)).collect();
         let is_open =
             |stage: &&Stage| stage.is_optional && !left.iter().any(|other| builds_on(&stage.id, &other.id));
-        left.iter().copied().filter(is_open).collect()
+        let mut open: Vec<&Stage> = left.iter().copied().filter(is_open).collect();
+        // The lab that is under way comes first.
+        let under_way = self.of_optional_labs();
+        open.sort_by_key(|stage| !under_way.iter().any(|other| other.id == stage.id));
+        open
     }
 
-    /// The IDs of the required stages that the current files have not passed.
-    fn stages_to_regrade(&self) -> Vec<&str> {
-        let ids = self.route().into_iter().map(|stage| stage.id.as_str());
-        ids.filter(|id| !self.is_done(id)).collect()
+    /// The stages of the route that the current files have not passed.
+    fn stages_to_regrade(&self) -> Vec<&'a Stage> {
+        self.route().into_iter().filter(|stage| !self.is_done(&stage.id)).collect()
     }
 
     fn is_course_complete(&self) -> bool {

@@ -11,19 +11,21 @@ mod wording;
 
 use std::collections::BTreeSet;
 
-use labgrading::{Catalog, Stage, Test};
+use labgrading::{Catalog, SeedRange, Stage, Test};
 
 pub(crate) use self::milestones::offer_stages;
 pub(crate) use self::position::{Place, Position};
 pub(crate) use self::ranking::{
     choose, failure, is_failure, is_general, is_task_started, responsible_task, starts_task, task_of, teaches,
 };
-pub(crate) use self::version::Version;
+pub(crate) use self::version::{Git, Version};
 pub(crate) use self::wording::RUN_THE_TESTS;
 use crate::error::Error;
 use crate::kit::choice::Choice;
 use crate::kit::{Code, Kit};
-use crate::run::saved_grades::{self, Changes, SavedGrade, SavedGrades, read_note, write_note};
+use crate::run::notes::{read_note, write_note};
+use crate::run::saved_grades::{self, SavedGrade, SavedGrades};
+use crate::run::status::{Changes, Status, Statuses};
 
 /// The file that names the last test that was shown: on the screen of `watch`, or as the next step after `test`.
 const SHOWN: &str = "focus.json";
@@ -39,6 +41,8 @@ pub(crate) enum Origin {
     Student,
     /// The student's code before an edit.
     Outdated,
+    /// The student's code, on only some of the seeds.
+    PartlyRun,
     Kit,
     Answer,
 }
@@ -50,10 +54,11 @@ pub(crate) struct Work<'a> {
     pub(crate) version: Version,
     /// The labs in which nothing is written yet.
     skeletons: BTreeSet<String>,
-    /// The grades of exactly these files. Only they decide where the learner is.
-    pub(crate) current: SavedGrades,
-    /// The same, with outdated grades for the tests that have not run since.
-    pub(crate) latest: SavedGrades,
+    pub(crate) saved: SavedGrades,
+    /// The statuses on exactly these files. Only they decide where the learner is.
+    pub(crate) current: Statuses,
+    /// The same, with the outdated ones.
+    pub(crate) latest: Statuses,
     /// As it was made; see [`Work::choice`].
     pub(crate) chosen: Choice,
     pub(crate) shown: Option<&'a Test>,
@@ -62,9 +67,9 @@ pub(crate) struct Work<'a> {
 }
 
 impl<'a> Work<'a> {
-    pub(crate) fn new(catalog: &'a Catalog, version: Version, mut saved: SavedGrades) -> Self {
+    pub(crate) fn new(catalog: &'a Catalog, version: Version, saved: SavedGrades) -> Self {
         let mut skeletons = version.skeletons.clone().unwrap_or_default();
-        if version.skeletons.is_none() && saved.tests.is_empty() {
+        if version.skeletons.is_none() && saved.is_empty() {
             // Until something is graded, a lab then counts as a skeleton while its first stage has a `todo!`.
             for lab in &catalog.labs {
                 let first = catalog.stages.iter().find(|stage| stage.lab() == lab.id);
@@ -77,30 +82,39 @@ impl<'a> Work<'a> {
             catalog,
             version,
             skeletons,
-            current: SavedGrades::default(),
-            latest: SavedGrades::default(),
+            saved,
+            current: Statuses::default(),
+            latest: Statuses::default(),
             chosen: Choice::default(),
             shown: None,
             changes: Changes::default(),
         };
         for test in &catalog.tests {
-            let mut grade = saved.tests.remove(&test.id);
-            let mut is_current = grade.as_ref().is_some_and(|grade| work.version.produced(test.lab(), grade));
-            if !is_current && work.is_untouched(test.lab()) {
-                // The code that got this grade is gone.
-                grade = None;
-            }
-            if grade.is_none() && work.version.answered.contains(&test.id) && !work.is_skeleton(test.lab()) {
-                grade = Some(SavedGrade { is_assumed: true, ..SavedGrade::default() });
-                is_current = work.version.applied.contains(test.lab());
-            }
-            let Some(grade) = grade else { continue };
-            if is_current {
-                work.current.insert(test, grade.clone());
-            }
-            work.latest.insert(test, grade);
+            work.derive_status(test);
         }
         work
+    }
+
+    fn derive_status(&mut self, test: &Test) {
+        let lab = test.lab();
+        let mut status = self.saved.status(test, |grade| self.version.produced(lab, grade));
+        // In a skeleton or an answer, the code that got an outdated grade is gone.
+        status.take_if(|status| status.is_outdated() && self.is_untouched(lab));
+        if status.is_none() && self.version.answered.contains(&test.id) && !self.is_skeleton(lab) {
+            let is_current = self.version.applied.contains(lab);
+            status =
+                Some(if is_current { Status::Assumed } else { Status::Outdated(Box::new(Status::Assumed)) });
+        }
+        let Some(status) = status else { return };
+        if !status.is_outdated() {
+            self.current.tests.insert(test.id.clone(), status.clone());
+        }
+        self.latest.tests.insert(test.id.clone(), status);
+    }
+
+    /// The seeds to run if none are named.
+    pub(crate) fn seeds(&self, test: &Test) -> Vec<SeedRange> {
+        self.saved.seeds(test, |grade| self.version.produced(test.lab(), grade))
     }
 
     /// Reads the kit. A grade is current if it matches the files of one of `codes`.
@@ -116,9 +130,10 @@ impl<'a> Work<'a> {
     pub(crate) fn add(&mut self, test: &Test, grade: SavedGrade) -> bool {
         let is_current = self.version.produced(test.lab(), &grade);
         if is_current {
-            self.changes.add(&self.latest, test, &grade, &self.version.todos);
-            self.current.insert(test, grade.clone());
-            self.latest.insert(test, grade);
+            let old = self.latest.tests.remove(&test.id);
+            self.saved.insert(test, grade);
+            self.derive_status(test);
+            self.changes.add(test, old.as_ref(), &self.current.tests[&test.id], &self.version.todos);
         }
         is_current
     }
@@ -168,10 +183,10 @@ impl<'a> Work<'a> {
     }
 
     /// The grades to show. Once a stage has a current one that is open, its outdated passes would only mislead.
-    pub(crate) fn scores(&self) -> SavedGrades {
+    pub(crate) fn scores(&self) -> Statuses {
         let mut scores = self.latest.clone();
         for test in self.catalog.tests.iter().filter(|test| !self.is_graded(test)) {
-            if self.current.of_stage(test.stage()).any(SavedGrade::is_open) {
+            if self.current.of_stage(test.stage()).any(Status::is_open) {
                 scores.tests.remove(&test.id);
             }
         }
@@ -181,14 +196,16 @@ impl<'a> Work<'a> {
     pub(crate) fn origin(&self, stage: &Stage) -> Origin {
         let is_answered =
             self.catalog.tests_of(&stage.id).all(|test| self.version.answered.contains(&test.id));
-        let results =
-            |grades: &SavedGrades| grades.of_stage(&stage.id).filter(|grade| !grade.is_assumed).count();
+        let scores = self.scores();
+        let is_old_result = |status: &Status| status.is_outdated() && *status.last() != Status::Assumed;
         if is_answered && self.version.applied.contains(stage.lab()) {
             Origin::Answer
         } else if self.is_given(stage) {
             Origin::Kit
-        } else if results(&self.scores()) > results(&self.current) {
+        } else if scores.of_stage(&stage.id).any(is_old_result) {
             Origin::Outdated
+        } else if scores.of_stage(&stage.id).any(|status| *status == Status::PartlyRun) {
+            Origin::PartlyRun
         } else {
             Origin::Student
         }

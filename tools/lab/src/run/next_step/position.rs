@@ -6,7 +6,9 @@
 use labgrading::{Class, Stage, Test};
 
 use super::{Work, choose, failure, task_of};
-use crate::kit::prerequisites::builds_on;
+use crate::kit::prerequisites::{builds_on, includes};
+use crate::run::saved_grades::SavedFailure;
+use crate::run::status::Status;
 
 #[derive(Clone, Copy)]
 pub(crate) enum Position<'a> {
@@ -55,7 +57,7 @@ impl<'a> Work<'a> {
                 builds_on(&later.id, &stage.id)
                     && self.current.of_stage(&later.id).any(|grade| !grade.is_open())
             });
-            if !is_behind && self.catalog.tests_of(&stage.id).any(|test| !self.is_graded(test)) {
+            if !is_behind && self.catalog.tests_of(&stage.id).any(|test| self.current.needs_run(&test.id)) {
                 ungraded.get_or_insert(*stage);
             }
         }
@@ -78,7 +80,7 @@ impl<'a> Work<'a> {
 
     /// The earlier stage at whose `todo!` a test has stopped, if only a run can tell the learner's task in that stage.
     fn ungraded_prerequisite(&self, test: &Test, route: &[&'a Stage]) -> Option<&'a Stage> {
-        let todo = self.current.tests.get(&test.id)?.unwritten()?;
+        let todo = self.current.failure(&test.id)?.unwritten()?;
         let stage = route.iter().find(|stage| todo.is_of(&stage.id) && builds_on(test.stage(), &stage.id))?;
         self.current.of_stage(&stage.id).next().is_none().then_some(stage)
     }
@@ -87,13 +89,56 @@ impl<'a> Work<'a> {
         self.catalog.stage(&self.choice().stage?)
     }
 
-    /// The stages to pass, in order: the chosen one after its prerequisites, or else the required ones.
+    /// The stages to pass, in order: the chosen one after its prerequisites. Or else the required ones, and then those of
+    /// an optional lab up to the last that is begun.
     pub(crate) fn route(&self) -> Vec<&'a Stage> {
-        let own = self.own_stages();
-        match self.chosen_stage() {
-            Some(chosen) => own.filter(|stage| builds_on(&chosen.id, &stage.id)).chain([chosen]).collect(),
-            None => own.filter(|stage| !stage.is_optional).collect(),
+        if let Some(chosen) = self.chosen_stage() {
+            return self
+                .own_stages()
+                .filter(|stage| builds_on(&chosen.id, &stage.id))
+                .chain([chosen])
+                .collect();
         }
+        let mut route: Vec<&Stage> = self.own_stages().filter(|stage| !stage.is_optional).collect();
+        let stages = self.of_optional_labs();
+        let begun: Vec<&Stage> = stages.iter().copied().filter(|stage| self.is_begun(stage)).collect();
+        route.extend(
+            stages.into_iter().filter(|stage| begun.iter().any(|last| includes(&last.id, &stage.id))),
+        );
+        route
+    }
+
+    /// The stages of the optional labs in which a `todo!` is gone. Other edits may only be those of a formatter or of Git.
+    pub(super) fn of_optional_labs(&self) -> Vec<&'a Stage> {
+        let begun = self.version.begun.iter().filter_map(|id| self.catalog.stage(id));
+        let labs: Vec<&str> = begun.map(Stage::lab).filter(|lab| self.catalog.is_optional_lab(lab)).collect();
+        self.own_stages().filter(|stage| labs.contains(&stage.lab())).collect()
+    }
+
+    /// True if one of the stage's `todo!`s is gone. A stage that never had any, like 4F, follows its prerequisites, unless
+    /// all checkpoints of its last task fail.
+    fn is_begun(&self, stage: &Stage) -> bool {
+        if self.version.begun.contains(&stage.id) || self.has_todo(stage) {
+            return self.version.begun.contains(&stage.id);
+        }
+        let mut earlier = self
+            .catalog
+            .stages
+            .iter()
+            .filter(|other| other.lab() == stage.lab() && builds_on(&stage.id, &other.id))
+            .peekable();
+        let is_reached = earlier.peek().is_some()
+            && earlier.all(|other| self.version.begun.contains(&other.id) && !self.has_todo(other));
+        let last_task = self.catalog.tests_of(&stage.id).filter_map(Test::due_task).max();
+        let mut checkpoints = self
+            .catalog
+            .tests_of(&stage.id)
+            .filter(|test| test.is_checkpoint && test.due_task() == last_task);
+        is_reached && checkpoints.any(|test| !self.current.tests.get(&test.id).is_some_and(Status::is_open))
+    }
+
+    fn has_todo(&self, stage: &Stage) -> bool {
+        self.version.todos.iter().any(|todo| todo.is_of(stage))
     }
 
     /// The test that keeps the learner in a stage of the `route`, if one does.
@@ -104,13 +149,15 @@ impl<'a> Work<'a> {
             open.retain(|test| self.is_blocking(test));
         }
         let stops_later = |test: &&Test| {
-            let Some(todo) = self.current.tests[&test.id].unwritten() else { return false };
+            let Some(todo) = self.current.failure(&test.id).and_then(SavedFailure::unwritten) else {
+                return false;
+            };
             route.iter().any(|later| {
                 todo.is_of(&later.id) && builds_on(&later.id, &stage.id) && !self.is_done(&later.id)
             })
         };
         // A learner whose stage still has a `todo!` has only called the later code too early.
-        if open.iter().all(stops_later) && !self.version.todos.iter().any(|todo| todo.is_of(stage)) {
+        if open.iter().all(stops_later) && !self.has_todo(stage) {
             return None;
         }
         choose(self.catalog, &self.current, open)
@@ -119,8 +166,8 @@ impl<'a> Work<'a> {
     /// True if `test` fails in a way that later stages cannot do without.
     pub(crate) fn is_blocking(&self, test: &Test) -> bool {
         test.is_checkpoint
-            && self.current.tests.get(&test.id).is_some_and(|grade| {
-                grade.is_open() && !matches!(grade.class, Some(Class::Performance | Class::Contract))
+            && self.current.failure(&test.id).is_some_and(|failure| {
+                !matches!(failure.class, Class::NotJudged | Class::Performance | Class::Contract)
             })
     }
 
@@ -131,6 +178,22 @@ impl<'a> Work<'a> {
             if !earlier.is_optional || builds_on(&stage.id, &earlier.id) {
                 let tests = self.catalog.tests_of(&earlier.id);
                 failures.extend(tests.filter(|test| failure(&self.current, test).is_some()));
+            }
+        }
+        failures
+    }
+
+    /// The failures in all stages, except in those of an optional lab that are not begun.
+    pub(crate) fn all_failures(&self) -> Vec<&'a Test> {
+        let mut failures = Vec::new();
+        for stage in self.own_stages() {
+            if !self.catalog.is_optional_lab(stage.lab())
+                || self.version.skeletons.is_none()
+                || self.is_begun(stage)
+            {
+                failures.extend(
+                    self.catalog.tests_of(&stage.id).filter(|test| failure(&self.current, test).is_some()),
+                );
             }
         }
         failures

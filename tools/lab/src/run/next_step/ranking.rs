@@ -11,7 +11,8 @@ use std::collections::BTreeMap;
 use labgrading::{Catalog, Class, Evidence, Test};
 
 use crate::kit::hints;
-use crate::run::saved_grades::{SavedGrade, SavedGrades};
+use crate::run::saved_grades::SavedFailure;
+use crate::run::status::{Status, Statuses};
 
 /// How much a test's result says about what to do next, from most to least.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,17 +35,17 @@ enum Relevance {
 /// The test to work on, in the first stage of `tests` that has an open grade. Long tests come after all checkpoints.
 pub(crate) fn choose<'a>(
     catalog: &Catalog,
-    grades: &SavedGrades,
+    grades: &Statuses,
     tests: impl IntoIterator<Item = &'a Test>,
 ) -> Option<&'a Test> {
-    let is_open = |test: &&Test| grades.tests.get(&test.id).is_some_and(SavedGrade::is_open);
+    let is_open = |test: &&Test| grades.tests.get(&test.id).is_some_and(Status::is_open);
     let mut candidates: Vec<&Test> = tests.into_iter().filter(is_open).collect();
     let stage = candidates.first()?.stage();
     let has_checkpoint = candidates.iter().any(|test| test.stage() == stage && test.is_checkpoint);
     candidates.retain(|test| test.stage() == stage && test.is_checkpoint == has_checkpoint);
     let is_conclusive = |test: &&Test| {
         let is_specific =
-            |grade: &SavedGrade| grade.evidence != Some(Evidence::Silence) && !grade.leads.is_in_races;
+            |grade: &SavedFailure| grade.evidence != Some(Evidence::Silence) && !grade.leads.is_in_races;
         has_checkpoint && failure(grades, test).is_some_and(is_specific) && is_written(catalog, grades, test)
     };
     if let Some(earliest) =
@@ -54,13 +55,17 @@ pub(crate) fn choose<'a>(
     }
     candidates.into_iter().min_by_key(|test| {
         let relevance = relevance(catalog, grades, test);
-        let evidence = if relevance == Relevance::Unwritten { None } else { grades.tests[&test.id].evidence };
+        let evidence = if relevance == Relevance::Unwritten {
+            None
+        } else {
+            grades.failure(&test.id).and_then(|failure| failure.evidence)
+        };
         (relevance, evidence, test.task_order(), failure(grades, test).is_none())
     })
 }
 
 /// A test of the task to work on. That is `test`, unless it has only found a panic, which may be in any code that it runs.
-pub(crate) fn task_of<'a>(catalog: &'a Catalog, grades: &SavedGrades, test: &'a Test) -> &'a Test {
+pub(crate) fn task_of<'a>(catalog: &'a Catalog, grades: &Statuses, test: &'a Test) -> &'a Test {
     if relevance(catalog, grades, test) == Relevance::EarlyPanic {
         let open =
             catalog.tests_of(test.stage()).filter(|other| other.is_checkpoint && grades.is_open(&other.id));
@@ -74,38 +79,38 @@ pub(crate) fn task_of<'a>(catalog: &'a Catalog, grades: &SavedGrades, test: &'a 
 }
 
 /// True if the hints of `test` are about the rule that it violated when it got this grade.
-pub(crate) fn teaches(test: &Test, grade: &SavedGrade) -> bool {
+pub(crate) fn teaches(test: &Test, grade: &SavedFailure) -> bool {
     match (&grade.rule, hints().ok().and_then(|hints| hints.rules_of(test))) {
         _ if !test.is_checkpoint || is_general(grade) || grade.leads.is_in_races => false,
         (Some(rule), Some(taught)) => taught.contains(rule),
         // The checkpoint or the rule is a course's own, or an earlier release saved the grade.
-        _ => !grade.is_line && grade.class != Some(Class::Stuck),
+        _ => !grade.is_line() && grade.class != Class::Stuck,
     }
 }
 
 /// The task whose code keeps `test` from passing. `None` if the cause may be in any task, as that of a panic may.
-pub(crate) fn responsible_task(catalog: &Catalog, grades: &SavedGrades, test: &Test) -> Option<u32> {
+pub(crate) fn responsible_task(catalog: &Catalog, grades: &Statuses, test: &Test) -> Option<u32> {
     let is_own = |grade| teaches(test, grade) || starts_task(catalog, grades, test, grade);
     if failure(grades, test).is_none_or(is_own) { test.owning_task } else { None }
 }
 
 /// True if a failure shows only that the task of `test` has not been started. A task without a `todo!` of its own starts
 /// with a timeout on whatever its checkpoints need first.
-pub(crate) fn starts_task(catalog: &Catalog, grades: &SavedGrades, test: &Test, grade: &SavedGrade) -> bool {
+pub(crate) fn starts_task(catalog: &Catalog, grades: &Statuses, test: &Test, grade: &SavedFailure) -> bool {
     let is_started = is_task_started(catalog, grades, test)
         || due(test) <= last_working_task(catalog, grades, test.stage());
     grade.evidence == Some(Evidence::Silence) && !is_general(grade) && !is_started
 }
 
 /// True if a checkpoint passes that needs the task for which `test` is due.
-pub(crate) fn is_task_started(catalog: &Catalog, grades: &SavedGrades, test: &Test) -> bool {
+pub(crate) fn is_task_started(catalog: &Catalog, grades: &Statuses, test: &Test) -> bool {
     own_checkpoints(catalog, test.stage())
         .any(|other| other.task == test.due_task() && !grades.is_open(&other.id))
 }
 
 /// The test's last grade, if it ran and failed because of a bug.
-pub(crate) fn failure<'a>(grades: &'a SavedGrades, test: &Test) -> Option<&'a SavedGrade> {
-    result(grades, test).filter(|grade| grade.class.is_some_and(is_failure))
+pub(crate) fn failure<'a>(grades: &'a Statuses, test: &Test) -> Option<&'a SavedFailure> {
+    result(grades, test).filter(|grade| is_failure(grade.class))
 }
 
 /// True if the class indicates a bug in the servers.
@@ -114,20 +119,20 @@ pub(crate) fn is_failure(class: Class) -> bool {
 }
 
 /// True for a failure that any test can have, such as a panic.
-pub(crate) fn is_general(grade: &SavedGrade) -> bool {
+pub(crate) fn is_general(grade: &SavedFailure) -> bool {
     grade.rule.as_ref().is_some_and(|rule| hints().is_ok_and(|hints| hints.general(rule).is_some()))
 }
 
-fn relevance(catalog: &Catalog, grades: &SavedGrades, test: &Test) -> Relevance {
+fn relevance(catalog: &Catalog, grades: &Statuses, test: &Test) -> Relevance {
     let Some(grade) = result(grades, test) else { return Relevance::NotRun };
     let is_written = is_written(catalog, grades, test);
     let is_timeout = grade.evidence == Some(Evidence::Silence);
     match teaches(test, grade) {
-        _ if grade.class == Some(Class::NotStarted) => Relevance::Unwritten,
+        _ if grade.class == Class::NotStarted => Relevance::Unwritten,
         _ if !is_written && grade.rule.as_deref() == Some("NO_PANIC") => Relevance::EarlyPanic,
         _ if !is_written => Relevance::Unwritten,
         true if !is_timeout => Relevance::OwnViolation,
-        _ if test.is_checkpoint && (grade.is_line || is_general(grade)) => Relevance::FailedThread,
+        _ if test.is_checkpoint && (grade.is_line() || is_general(grade)) => Relevance::FailedThread,
         true => Relevance::OwnTimeout,
         false => Relevance::OtherRule,
     }
@@ -135,10 +140,10 @@ fn relevance(catalog: &Catalog, grades: &SavedGrades, test: &Test) -> Relevance 
 
 /// True if the student has written the task for which `test` is due, or must write it now. A `todo!` in one task makes all
 /// later ones wait.
-pub(super) fn is_written(catalog: &Catalog, grades: &SavedGrades, test: &Test) -> bool {
+pub(super) fn is_written(catalog: &Catalog, grades: &Statuses, test: &Test) -> bool {
     let working = last_working_task(catalog, grades, test.stage());
     own_checkpoints(catalog, test.stage()).filter(|earlier| due(earlier) < due(test)).all(|earlier| {
-        match result(grades, earlier).and_then(|grade| grade.class) {
+        match result(grades, earlier).map(|grade| grade.class) {
             Some(Class::NotStarted) => false,
             Some(class) if is_failure(class) => due(test) <= working,
             _ => true,
@@ -147,7 +152,7 @@ pub(super) fn is_written(catalog: &Catalog, grades: &SavedGrades, test: &Test) -
 }
 
 /// The last task of a stage that passes most of its checkpoints; 0 if none does. A single one may pass by accident.
-pub(super) fn last_working_task(catalog: &Catalog, grades: &SavedGrades, stage: &str) -> u32 {
+pub(super) fn last_working_task(catalog: &Catalog, grades: &Statuses, stage: &str) -> u32 {
     let mut balance: BTreeMap<u32, i32> = BTreeMap::new();
     for test in own_checkpoints(catalog, stage).filter(|test| grades.is_judged(&test.id)) {
         *balance.entry(due(test)).or_default() += if grades.is_open(&test.id) { -1 } else { 1 };
@@ -160,9 +165,9 @@ fn own_checkpoints<'a>(catalog: &'a Catalog, stage: &'a str) -> impl Iterator<It
     catalog.tests_of(stage).filter(|test| test.is_checkpoint && !test.can_pass_early())
 }
 
-/// The grade of a test, if it has really run.
-fn result<'a>(grades: &'a SavedGrades, test: &Test) -> Option<&'a SavedGrade> {
-    grades.tests.get(&test.id).filter(|grade| !grade.is_skipped)
+/// The failure of a test, if it has really run.
+fn result<'a>(grades: &'a Statuses, test: &Test) -> Option<&'a SavedFailure> {
+    grades.failure(&test.id).filter(|grade| !grade.is_skipped)
 }
 
 /// A test without a task comes after all tasks.
@@ -177,21 +182,24 @@ mod tests {
     use super::*;
     use crate::students::sample_catalog;
 
-    fn todo() -> SavedGrade {
-        SavedGrade { class: Some(Class::NotStarted), ..SavedGrade::violating("STAGE_WRITTEN", Line) }
+    fn todo() -> SavedFailure {
+        SavedFailure { class: Class::NotStarted, ..SavedFailure::violating("STAGE_WRITTEN", Line) }
     }
 
     /// The choice in 2B, if the tasks up to `written` pass except for `failures`, and all other tests time out.
-    fn chosen(written: u32, failures: &[(&str, SavedGrade)]) -> String {
-        let mut saved = SavedGrades::default();
+    fn chosen(written: u32, failures: &[(&str, SavedFailure)]) -> String {
+        chosen_beside(written, failures, "")
+    }
+
+    /// The same, if one more test passes.
+    fn chosen_beside(written: u32, failures: &[(&str, SavedFailure)], passing: &str) -> String {
+        let mut saved = Statuses::default();
         let catalog = sample_catalog();
         for test in catalog.tests_of("2b") {
             let failure = failures.iter().find(|(name, _)| *name == test.function());
-            let otherwise = match due(test) <= written {
-                true => SavedGrade::default(),
-                false => SavedGrade::violating("AGREEMENT", Silence),
-            };
-            saved.tests.insert(test.id.clone(), failure.map_or(otherwise, |(_, grade)| grade.clone()));
+            let is_open = due(test) > written && test.function() != passing;
+            let otherwise = is_open.then(|| SavedFailure::violating("AGREEMENT", Silence));
+            saved.set(&test.id, failure.map(|(_, failure)| failure.clone()).or(otherwise));
         }
         choose(&catalog, &saved, catalog.tests_of("2b")).unwrap().function().into()
     }
@@ -199,21 +207,24 @@ mod tests {
     #[test]
     fn the_earliest_task_comes_first_unless_it_only_timed_out() {
         let earlier =
-            |evidence| ("refused_votes_keep_timer", SavedGrade::violating("UP_TO_DATE_VOTE", evidence));
-        let later = || ("old_append_after_newer", SavedGrade::violating("ONLY_CONFLICTS_GO", Act));
+            |evidence| ("refused_votes_keep_timer", SavedFailure::violating("UP_TO_DATE_VOTE", evidence));
+        let later = || ("old_append_after_newer", SavedFailure::violating("ONLY_CONFLICTS_GO", Act));
         assert_eq!(chosen(6, &[earlier(Act), later()]), "refused_votes_keep_timer");
         assert_eq!(chosen(6, &[earlier(Silence), later()]), "old_append_after_newer");
-        let accident = ("ack_for_what_was_sent", SavedGrade::default());
-        assert_eq!(chosen(2, &[later(), accident]), chosen(2, &[]), "one pass does not make tasks written");
+        assert_eq!(
+            chosen_beside(2, &[later()], "ack_for_what_was_sent"),
+            chosen(2, &[]),
+            "one pass does not make tasks written"
+        );
         assert_eq!(chosen(2, &[earlier(Act), later()]), "refused_votes_keep_timer");
-        let own_rule = ("vote_restriction", SavedGrade::violating("UP_TO_DATE_VOTE", Act));
+        let own_rule = ("vote_restriction", SavedFailure::violating("UP_TO_DATE_VOTE", Act));
         assert_eq!(chosen(6, &[earlier(Act), own_rule]), "vote_restriction");
     }
 
     #[test]
     fn a_panic_comes_before_timeouts_unless_its_task_has_not_been_started() {
-        let panic = || SavedGrade::violating("NO_PANIC", Line);
-        let timeout = || ("resends", SavedGrade::violating("SENT_UNTIL_STORED", Silence));
+        let panic = || SavedFailure::violating("NO_PANIC", Line);
+        let timeout = || ("resends", SavedFailure::violating("SENT_UNTIL_STORED", Silence));
         assert_eq!(chosen(6, &[timeout(), ("backs_up", panic())]), "backs_up");
         assert_eq!(chosen(6, &[timeout(), ("basic_agree", panic())]), "resends", "checkpoints come first");
         assert_eq!(chosen(1, &[("applies_in_order", todo()), ("backs_up", panic())]), "backs_up");
@@ -223,25 +234,25 @@ mod tests {
     #[test]
     fn a_blocked_server_is_shown_in_the_task_that_is_written() {
         let failures = [
-            ("start_appends", SavedGrade::violating("REQUEST_ANSWERED", Silence)),
-            ("resends", SavedGrade::violating("GET_STATE_RETURNS", Line)),
+            ("start_appends", SavedFailure::violating("REQUEST_ANSWERED", Silence)),
+            ("resends", SavedFailure::violating("GET_STATE_RETURNS", Line)),
         ];
         assert_eq!(chosen(1, &failures), "start_appends");
     }
 
     #[test]
     fn a_todo_comes_after_the_failures_of_earlier_tasks_and_before_those_of_later_ones() {
-        let later = ("vote_restriction", SavedGrade::violating("UP_TO_DATE_VOTE", Act));
+        let later = ("vote_restriction", SavedFailure::violating("UP_TO_DATE_VOTE", Act));
         let failures = [("applies_in_order", todo()), later];
         assert_eq!([chosen(1, &failures), chosen(4, &failures)], ["applies_in_order"; 2]);
-        let earlier = ("silent_follower", SavedGrade::violating("LEADER_ELECTED", Silence));
+        let earlier = ("silent_follower", SavedFailure::violating("LEADER_ELECTED", Silence));
         assert_eq!(chosen(1, &[("applies_in_order", todo()), earlier]), "silent_follower");
     }
 
     #[test]
     fn a_test_that_was_skipped_does_not_hide_the_one_that_hung() {
-        let skipped = SavedGrade { is_skipped: true, class: Some(Class::Stuck), ..SavedGrade::default() };
-        let hung = SavedGrade::violating("THREADS_GO_ON", Line);
+        let skipped = SavedFailure { is_skipped: true, ..SavedFailure::saying(Class::Stuck, "") };
+        let hung = SavedFailure::violating("THREADS_GO_ON", Line);
         assert_eq!(
             chosen(1, &[("silent_follower", skipped), ("applies_in_order", hung)]),
             "applies_in_order"
@@ -252,23 +263,25 @@ mod tests {
     fn a_task_is_responsible_only_for_its_own_failures() {
         let catalog = sample_catalog();
         let test = catalog.test("2b::refused_votes_keep_timer").unwrap();
-        let task = |grade: SavedGrade, passed: &[&str]| {
-            let mut saved = SavedGrades::default();
-            saved.tests.extend(passed.iter().map(|&id| (id.into(), SavedGrade::default())));
-            saved.tests.insert(test.id.clone(), grade);
+        let task = |grade: SavedFailure, passed: &[&str]| {
+            let mut saved = Statuses::default();
+            for id in passed {
+                saved.set(id, None);
+            }
+            saved.set(&test.id, Some(grade));
             responsible_task(&catalog, &saved, test)
         };
         let own = &hints().unwrap().rules_of(test).unwrap()[0];
-        let timeout = || SavedGrade::violating("AGREEMENT", Silence);
+        let timeout = || SavedFailure::violating("AGREEMENT", Silence);
         assert!(test.task.is_some());
         assert_eq!(task(todo(), &[]), test.task);
-        assert_eq!(task(SavedGrade::violating(own, Act), &["2b::resends"]), test.task);
+        assert_eq!(task(SavedFailure::violating(own, Act), &["2b::resends"]), test.task);
         assert_eq!(task(timeout(), &[]), test.task);
         let later: Vec<&str> =
             catalog.tests_of("2b").filter(|test| test.task == Some(5)).map(|test| test.id.as_str()).collect();
         assert_eq!(task(timeout(), &later), None, "a later task has been written");
-        assert_eq!(task(SavedGrade::violating("NO_PANIC", Line), &[]), None);
-        assert_eq!(task(SavedGrade::violating("UP_TO_DATE_VOTE", Act), &[]), None);
+        assert_eq!(task(SavedFailure::violating("NO_PANIC", Line), &[]), None);
+        assert_eq!(task(SavedFailure::violating("UP_TO_DATE_VOTE", Act), &[]), None);
     }
 
     #[test]
@@ -276,7 +289,8 @@ mod tests {
         let old = |evidence: &str| {
             let fields =
                 r#""source": "", "class": "safety", "summary": "", "cause": "", "is_line": false, "seed": 1"#;
-            serde_json::from_str::<SavedGrade>(&format!(r#"{{{fields}, "evidence": "{evidence}"}}"#)).unwrap()
+            serde_json::from_str::<SavedFailure>(&format!(r#"{{{fields}, "evidence": "{evidence}"}}"#))
+                .unwrap()
         };
         assert_eq!(chosen(6, &[("start_appends", old("silence")), ("resends", old("act"))]), "resends");
     }

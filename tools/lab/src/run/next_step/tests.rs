@@ -4,32 +4,29 @@ use labgrading::Class;
 
 use super::*;
 use crate::kit::todos::{Todo, todos_in};
+use crate::run::saved_grades::SavedFailure;
 use crate::students::{SourceFile, sample_catalog};
 
 const TEXT: &str = "fn a() {\n    todo!(\"2A: one\")\n}\n// todo!(\"2B: no\")\nfn b() {\n    todo!(\n        \
                     \"2B: two\"\n    )\n}\nfn c() { todo!(\"2B: three\") }\n";
 
-fn grade(class: Option<Class>, summary: &str) -> SavedGrade {
-    SavedGrade {
-        source: "now".into(),
-        class,
-        summary: summary.into(),
-        seed: class.map(|_| 3),
-        passed: 20,
-        ..SavedGrade::default()
-    }
-}
-
 fn pass() -> SavedGrade {
-    grade(None, "")
+    SavedGrade::passing("now", 1, 20)
 }
 
 fn fail(class: Class) -> SavedGrade {
-    grade(Some(class), "S0 went wrong")
+    SavedGrade::failing("now", SavedFailure::saying(class, "S0 went wrong"))
+}
+
+fn panic() -> SavedGrade {
+    let mut grade = fail(Class::Safety);
+    grade.failures[0].rule = Some("NO_PANIC".into());
+    grade
 }
 
 fn stop(todo: &str) -> SavedGrade {
-    grade(Some(Class::NotStarted), &format!("write this next, in raft.rs:1:1: {todo}"))
+    let summary = format!("write this next, in raft.rs:1:1: {todo}");
+    SavedGrade::failing("now", SavedFailure::saying(Class::NotStarted, &summary))
 }
 
 fn old(grade: SavedGrade) -> SavedGrade {
@@ -49,10 +46,10 @@ fn version(text: &str) -> Version {
 /// Each grade is for the tests that a list of names selects. Later ones replace earlier ones.
 fn saved(catalog: &Catalog, grades: &[(&str, SavedGrade)]) -> SavedGrades {
     let mut saved = SavedGrades::default();
-    for (names, grade) in grades {
-        let names: Vec<String> = names.split(' ').map(String::from).collect();
-        for test in catalog.select(&names).unwrap() {
-            saved.tests.insert(test.id.clone(), grade.clone());
+    for test in &catalog.tests {
+        let is_meant = |names: &str| names.split(' ').any(|name| name == test.id || name == test.stage());
+        if let Some((_, grade)) = grades.iter().rfind(|(names, _)| is_meant(names)) {
+            saved.insert(test, grade.clone());
         }
     }
     saved
@@ -69,7 +66,7 @@ fn choosing<'a>(stage: &str, work: Work<'a>) -> Work<'a> {
 /// The same work, just after these stages have passed on this many seeds.
 fn after<'a>(stages: &[&str], passed: u64, mut work: Work<'a>) -> Work<'a> {
     for test in work.catalog.tests.iter().filter(|test| stages.contains(&test.stage())) {
-        work.add(test, SavedGrade { passed, ..pass() });
+        work.add(test, SavedGrade::passing("now", 1, passed));
     }
     work
 }
@@ -182,8 +179,7 @@ fn outdated_passes_are_not_added_to_the_score_of_a_stage_that_fails() {
 #[test]
 fn a_panic_leaves_the_learner_at_the_task_after_which_its_test_can_pass() {
     let catalog = sample_catalog();
-    let panic = SavedGrade { rule: Some("NO_PANIC".into()), ..fail(Class::Safety) };
-    let text = work(&catalog, "", &[("2a", pass()), ("2a::counts_votes", panic)]).describe("");
+    let text = work(&catalog, "", &[("2a", pass()), ("2a::counts_votes", panic())]).describe("");
     assert!(text.contains("Next: 2a::counts_votes, task 4 "), "{text}");
 }
 
@@ -222,8 +218,7 @@ fn a_later_stages_todo_counts_for_that_stage_unless_the_own_is_unfinished() {
 #[test]
 fn a_panic_in_a_later_tasks_test_leaves_the_task_as_it_is() {
     let catalog = sample_catalog();
-    let panic = SavedGrade { rule: Some("NO_PANIC".into()), ..fail(Class::Safety) };
-    let text = work(&catalog, "", &[("2b", stop("2B: two")), ("2b::backs_up", panic)]).describe("");
+    let text = work(&catalog, "", &[("2b", stop("2B: two")), ("2b::backs_up", panic())]).describe("");
     assert!(text.starts_with("Next: 2b::backs_up, task 1 ") && text.ends_with("cargo lab hint\n"), "{text}");
 }
 
@@ -256,7 +251,8 @@ fn a_stage_with_several_files_begins_in_the_one_that_it_names() {
 #[test]
 fn a_failure_beside_a_todo_is_stated_only_in_a_started_task() {
     let catalog = sample_catalog();
-    let reached = SavedGrade { notes: vec!["S0 did not reply".into()], ..stop("2A: one") };
+    let mut reached = stop("2A: one");
+    reached.failures[0].notes.push("S0 did not reply".into());
     for (passing, is_stated) in [("2a::vote_table 2a::old_leader_rejected", true), ("2a::vote_table", false)]
     {
         let work = work(&catalog, TEXT, &[("2a", reached.clone()), (passing, pass())]);
@@ -298,7 +294,9 @@ fn a_stage_that_was_just_completed_is_announced_with_what_this_kit_offers() {
         "Now complete: 2A.\n2B is complete, with {points} of {points} points. Commit it:\n      git add"
     );
     assert!(text.starts_with(&start) && !text.contains("cargo lab answer"), "{text}");
-    done.version.needs_git_init = true;
+    done.version.git = Git::Clean;
+    assert!(!done.completion("").contains("git "));
+    done.version.git = Git::NoRepository;
     done.version.answers.insert("2b".into());
     let text = done.completion("");
     assert!(
@@ -316,8 +314,11 @@ fn a_stage_that_was_just_completed_is_announced_with_what_this_kit_offers() {
 fn a_stage_is_not_complete_on_too_few_seeds() {
     let catalog = sample_catalog();
     let short = after(&["2a"], 2, work(&catalog, "", &[]));
-    assert!(short.describe("").starts_with("2A passed, but on fewer seeds than the default."));
-    let full = after(&["2a"], 100, Work::new(&catalog, version(""), short.latest));
+    assert!(short.describe("").starts_with("2A passed, but only some seeds have run."));
+    assert!(
+        !short.current.has_passed("2a::vote_table") && short.origin(&catalog.stages[0]) == Origin::PartlyRun
+    );
+    let full = after(&["2a"], 100, Work::new(&catalog, version(""), short.saved));
     assert!(full.describe("").starts_with("2A is complete"));
     assert!(
         after(&["2a"], 2, full).describe("").starts_with("2A is complete"),
@@ -337,4 +338,43 @@ fn an_applied_answer_is_done_without_points_for_exactly_its_files() {
     assert_eq!((next(&applied), applied.origin(&catalog.stages[0])), ("2b::start_appends", Origin::Answer));
     assert!(!applied.current.has_passed("2a::vote_table"));
     assert_eq!(after(&["2a"], 20, applied).completion(""), "");
+}
+
+/// Lab 4 with these `todo!`s left, after the required stages.
+fn in_lab_4<'a>(catalog: &'a Catalog, begun: &[&str], text: &str, grades: &[(&str, SavedGrade)]) -> Work<'a> {
+    let version = Version { begun: begun.iter().map(|&id| id.into()).collect(), ..version(text) };
+    let grades = [&[("2a 2b 2c 2d 3a 3b", pass())], grades].concat();
+    Work::new(catalog, version, saved(catalog, &grades))
+}
+
+#[test]
+fn the_stages_of_lab_4_that_are_begun_are_on_the_route_and_the_next_is_offered_first() {
+    let catalog = sample_catalog();
+    let at = |grades: &[_]| in_lab_4(&catalog, &["4a", "4b"], "todo!(\"4C: all\")", grades);
+    assert!(at(&[]).describe("").starts_with("Next: 4A "));
+    assert!(next(&at(&[("4a", pass()), ("4b", fail(Class::Safety))])).starts_with("4b::"));
+    let text = at(&[("4a 4b", pass()), ("4c", fail(Class::Safety))]).describe("");
+    assert!(text.starts_with("Lab 4 goes on with 4C ") && text.contains("stage:\n      4C "), "{text}");
+}
+
+#[test]
+fn a_stage_without_todos_is_begun_once_its_last_task_is_and_ends_its_lab() {
+    let catalog = Catalog::load().unwrap();
+    let begun = ["4a", "4b", "4c", "4d", "4e"];
+    let at = |grades: &[_]| in_lab_4(&catalog, &begun, "", &[&[("4a 4b 4c 4d 4e", pass())], grades].concat());
+    assert!(at(&[]).describe("").starts_with("Next: 4F "));
+    assert!(at(&[("4f", fail(Class::Safety))]).describe("").starts_with("Lab 4 goes on with 4F "));
+    assert_eq!(next(&at(&[("4f", pass()), ("4f::locks_move", fail(Class::Safety))])), "4f::locks_move");
+    assert!(at(&[("4f", pass())]).describe("").starts_with("Lab 4 is complete, with "));
+}
+
+#[test]
+fn a_failure_in_an_optional_stage_that_is_not_chosen_is_named() {
+    let catalog = sample_catalog();
+    let work = in_lab_4(&catalog, &[], "", &[("2e", pass()), ("2e::lets_go", fail(Class::Safety))]);
+    let text = work.describe("");
+    assert!(
+        text.starts_with("Failing in an optional stage: 2e::lets_go\n      cargo lab watch 2e\n"),
+        "{text}"
+    );
 }

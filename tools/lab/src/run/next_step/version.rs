@@ -1,21 +1,28 @@
 //! One version of the student's code, as far as the next step depends on it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::process::Command;
 
-use labgrading::Catalog;
+use labgrading::{Catalog, Lab};
 
 use crate::error::Error;
 use crate::kit::applied::{self, hashes};
 use crate::kit::todos::{self, Todo, was_shipped_complete};
 use crate::kit::{Code, Kit, answers, pristine};
+use crate::os::archive::Files;
 use crate::run::saved_grades::SavedGrade;
+use crate::students::SourceFile;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Version {
     /// For each lab, the hashes of its files: one for each choice of code.
     pub(crate) sources: BTreeMap<String, Vec<String>>,
+    /// The hash of the kit's tests.
+    pub(crate) tests: String,
     /// The `todo!`s of all stages.
     pub(crate) todos: Vec<Todo>,
+    /// The stages that have fewer of them than their skeletons.
+    pub(crate) begun: BTreeSet<String>,
     /// The labs whose code came with the kit, or is replaced, as with `--raft reference`.
     pub(crate) given: BTreeSet<String>,
     /// The labs that are just their skeletons. `None` if the kit has no copy of those, as in the staff's repository.
@@ -26,8 +33,30 @@ pub(crate) struct Version {
     pub(crate) answered: BTreeSet<String>,
     /// The stages for which the kit has answers. A kit with any is for self-study.
     pub(crate) answers: BTreeSet<String>,
-    /// True if the kit is in no Git repository.
-    pub(crate) needs_git_init: bool,
+    pub(crate) git: Git,
+}
+
+/// What it takes to commit the labs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Git {
+    NoRepository,
+    #[default]
+    Uncommitted,
+    Clean,
+}
+
+impl Git {
+    fn read(catalog: &Catalog, kit: &Kit) -> Git {
+        if !kit.root().ancestors().any(|folder| folder.join(".git").exists()) {
+            return Git::NoRepository;
+        }
+        let mut command = Command::new("git");
+        // Its lock could fail the learner's own commands.
+        command.current_dir(kit.root()).args(["--no-optional-locks", "status", "--porcelain", "--"]);
+        let output = command.args(catalog.labs.iter().map(Lab::source)).output();
+        let is_clean = output.is_ok_and(|output| output.status.success() && output.stdout.is_empty());
+        if is_clean { Git::Clean } else { Git::Uncommitted }
+    }
 }
 
 impl Version {
@@ -37,7 +66,8 @@ impl Version {
         let mut version = Version {
             todos: todos::remaining(kit)?,
             answers: answers::stages(kit),
-            needs_git_init: !kit.root().ancestors().any(|folder| folder.join(".git").exists()),
+            tests: kit.tests_hash()?,
+            git: Git::read(catalog, kit),
             ..Version::default()
         };
         let mut files = BTreeMap::new();
@@ -50,7 +80,9 @@ impl Version {
             if is_replaced || was_shipped_complete(kit, lab, &version.todos) {
                 version.given.insert(id.clone());
             } else if let Some(released) = &released {
-                let is_skeleton = files[id] == hashes(&applied::skeletons(released, lab));
+                let skeletons = applied::skeletons(released, lab);
+                version.begun.extend(begun_stages(catalog, &skeletons, &version.todos));
+                let is_skeleton = files[id] == hashes(&skeletons);
                 version.skeletons.get_or_insert_default().extend(is_skeleton.then(|| id.clone()));
             }
         }
@@ -65,6 +97,20 @@ impl Version {
 
     /// True if a test of `lab` got this grade on this version.
     pub(crate) fn produced(&self, lab: &str, grade: &SavedGrade) -> bool {
-        self.sources.get(lab).is_some_and(|sources| sources.contains(&grade.source))
+        grade.tests == self.tests
+            && self.sources.get(lab).is_some_and(|sources| sources.contains(&grade.source))
     }
+}
+
+fn begun_stages(catalog: &Catalog, skeletons: &Files, remaining: &[Todo]) -> Vec<String> {
+    let mut shipped = Vec::new();
+    for (path, content) in skeletons {
+        shipped.extend(todos::todos_in(&SourceFile {
+            path: path.clone(),
+            text: String::from_utf8_lossy(content).into(),
+        }));
+    }
+    let count = |todos: &[Todo], stage| todos.iter().filter(|todo| todo.is_of(stage)).count();
+    let begun = catalog.stages.iter().filter(|stage| count(remaining, stage) < count(&shipped, stage));
+    begun.map(|stage| stage.id.clone()).collect()
 }

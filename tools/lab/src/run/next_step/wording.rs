@@ -3,6 +3,7 @@
 use labgrading::{Stage, Test};
 
 use super::{Place, Position, Work, failure, is_task_started, teaches};
+use crate::run::status::{Regression, Status};
 
 /// What to say if the learner's place is unknown.
 pub(crate) const RUN_THE_TESTS: &str =
@@ -14,13 +15,58 @@ impl Work<'_> {
         let step = match self.position() {
             Position::At(place) => self.step(place, suffix),
             Position::Ungraded(_) if self.current.tests.is_empty() => format!("{RUN_THE_TESTS}\n"),
+            Position::Ungraded(stage) if self.is_partly_run(stage) => String::new(),
             Position::Ungraded(Stage { id, title, chapter, .. }) => format!(
                 "Next: {} {title}, in {chapter}\n      cargo lab test {id}{suffix}\n",
                 id.to_uppercase()
             ),
             Position::Finished => self.finished(suffix) + &self.optional_stages(suffix),
         };
-        self.completion(suffix) + &step
+        self.completion(suffix) + &self.reservations(suffix) + &step
+    }
+
+    /// Says which passes prove less than they seem to, and what to run.
+    pub(crate) fn reservations(&self, suffix: &str) -> String {
+        let mut text = String::new();
+        let partly_run: Vec<&str> = self
+            .own_stages()
+            .filter(|stage| self.is_partly_run(stage))
+            .map(|stage| stage.id.as_str())
+            .collect();
+        if !partly_run.is_empty() {
+            text += &format!(
+                "{} passed, but only some seeds have run. Run all of them:\n      cargo lab test {}{suffix}\n",
+                partly_run.join(", ").to_uppercase(),
+                partly_run.join(" ")
+            );
+        }
+        for (id, status) in &self.current.tests {
+            if let Status::Passed { unconfirmed: Some(Regression { seed, long_run }), .. } = status {
+                text += &format!(
+                    "{id} failed on seed {seed} before an edit, and now passes it. An edit can move a failure \
+                     to another seed, so look for it again:\n      cargo lab test {id} --seeds {long_run}{suffix}\n"
+                );
+            }
+        }
+        text
+    }
+
+    /// True if only more seeds keep a stage from being done.
+    pub(super) fn is_partly_run(&self, stage: &Stage) -> bool {
+        !self.is_done(&stage.id)
+            && self.catalog.tests_of(&stage.id).all(|test| !self.current.is_open(&test.id))
+    }
+
+    /// If the learner has no place, names the failures in the optional stages that are not chosen.
+    pub(crate) fn failures_off_route(&self, command: &str) -> Option<String> {
+        let failures = self.all_failures();
+        let stage = failures.first()?.stage();
+        let more =
+            if failures.len() > 1 { format!(" and {} more", failures.len() - 1) } else { String::new() };
+        Some(format!(
+            "Failing in an optional stage: {}{more}\n      cargo lab {command} {stage}\n",
+            failures[0].id
+        ))
     }
 
     fn step(&self, place: Place<'_>, suffix: &str) -> String {
@@ -29,7 +75,7 @@ impl Work<'_> {
         if let Some(grade) = failure(&self.current, test)
             && let Some(seed) = grade.seed
         {
-            lines.extend(grade.is_line.then(|| grade.cause.clone()));
+            lines.extend(grade.is_line().then(|| grade.cause.clone()));
             lines.push(format!("cargo lab replay {} --seed {seed}{suffix}", test.id));
             // Naming a test selects its own hints, which may be about a rule that held.
             lines.push(if teaches(test, grade) {
@@ -55,8 +101,10 @@ impl Work<'_> {
     pub(crate) fn guidance(&self, place: Place<'_>) -> String {
         let Test { id, title, .. } = place.test;
         if let Some(grade) = failure(&self.current, place.test) {
+            let seeds = grade.sample.filter(|_| grade.is_rare(place.test));
+            let seeds = seeds.map(|sample| format!(" --seeds {}", sample.count())).unwrap_or_default();
             return format!(
-                "{}\nFAIL {id}: {}\nFor its report: cargo lab test {id}",
+                "{}\nFAIL {id}: {}\nFor its report: cargo lab test {id}{seeds}",
                 heading(place),
                 grade.summary
             );
@@ -67,7 +115,7 @@ impl Work<'_> {
             }
             // The skeletons have no `todo!` for a method with a default body.
             Some((location, text)) => format!("Write this in {location}\n      {text}"),
-            None => match self.current.tests.get(id) {
+            None => match self.current.failure(id) {
                 Some(grade) => grade.summary.clone(),
                 None => "It has not run on your current code yet.".into(),
             },
@@ -112,7 +160,7 @@ impl Work<'_> {
     pub(crate) fn blocking_todo(&self, test: &Test) -> Option<(String, &str)> {
         let stage = self.catalog.stage(test.stage())?;
         let mut todos = self.version.todos.iter();
-        let todo = match self.latest.tests.get(&test.id).map(|grade| grade.unwritten()) {
+        let todo = match self.latest.tests.get(&test.id).map(|status| status.failure()?.unwritten()) {
             Some(reached) if self.is_graded(test) => {
                 return reached.map(|todo| (todo.place.into(), todo.task));
             }
@@ -126,7 +174,7 @@ impl Work<'_> {
     /// What else the run that reached a `todo!` has shown. Before the test's task is started, a timeout would read like a
     /// bug in the task just finished.
     fn notes(&self, test: &Test) -> Vec<String> {
-        let Some(grade) = self.current.tests.get(&test.id) else { return Vec::new() };
+        let Some(grade) = self.current.failure(&test.id) else { return Vec::new() };
         let mut notes = grade.context.clone();
         if is_task_started(self.catalog, &self.current, test) {
             notes.extend_from_slice(&grade.notes);

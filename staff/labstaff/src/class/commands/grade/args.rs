@@ -40,7 +40,7 @@ pub(crate) struct GradeArguments {
     /// Stages (2a) or tests (2a::initial_election); all required stages by default.
     #[arg(value_name = "STAGE or ID")]
     pub(crate) names: Vec<String>,
-    /// Run seeds 1 to N of each test.
+    /// Run seeds 1 to N of each test. Fewer than 10 give no verdict on a median.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = parse_count)]
     pub(crate) seeds: Option<u64>,
     /// Run each passing test on N hidden seeds, which students cannot try beforehand.

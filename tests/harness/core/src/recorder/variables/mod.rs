@@ -12,9 +12,8 @@ mod values;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
-use std::fmt::{self, Write as _};
+use std::fmt::{self};
 use std::ops::Range;
-use std::panic::{self, AssertUnwindSafe};
 use std::sync::Arc;
 use std::time::Duration;
 use std::{mem, thread};
@@ -271,13 +270,13 @@ impl VariableRecorder {
         text.text.clear();
         self.log.replace((mem::take(&mut value.baseline.log), false));
         self.is_formatting.set(true);
-        let result = panic::catch_unwind(AssertUnwindSafe(|| write!(text, "{:?}", access.value)));
+        let result = self.formatter.write(&mut text, &access.value);
         self.is_formatting.set(false);
         value.baseline.log = self.log.take().0;
         if text.is_full {
             budget.exhaust();
         }
-        let (Ok(Ok(())), Some(update)) = (result, value.pending.take()) else { return false };
+        let (Some(Ok(())), Some(update)) = (result, value.pending.take()) else { return false };
 
         let local = Instant::now() - (Instant::now() - Duration::from_nanos(u64::MAX));
         let clock_offset = self.world.now().as_nanos() as i128 - local.as_nanos() as i128;

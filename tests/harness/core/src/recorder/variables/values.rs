@@ -40,6 +40,8 @@ pub(crate) struct Inspection {
     pub(crate) faulty_types: Vec<&'static str>,
     /// The type that is being formatted. It stays set if that has spoilt the rerun.
     pub(crate) suspect: Arc<Mutex<Option<&'static str>>>,
+    /// The source line at which a `Debug` first panicked.
+    pub(crate) panicked: Arc<Mutex<Option<String>>>,
 }
 
 pub(super) struct ValueFormatter {
@@ -63,6 +65,17 @@ impl ValueFormatter {
         self.is_formatting.get()
     }
 
+    /// Writes a value's `Debug` text. `None` if that panics.
+    pub(super) fn write(&self, text: &mut impl Write, value: &dyn fmt::Debug) -> Option<fmt::Result> {
+        let result = panic::catch_unwind(AssertUnwindSafe(|| write!(text, "{value:?}")));
+        if result.is_err()
+            && let Some(line) = labrpc::take_caught_panic()
+        {
+            self.inspection.panicked.lock().get_or_insert(line);
+        }
+        result.ok()
+    }
+
     /// The text of a value, unless it is not worth showing. `clock` returns the virtual time, which every operation advances.
     pub(super) fn format<T: PartialEq>(&self, value: &dyn Value, clock: impl Fn() -> T) -> Option<Arc<str>> {
         let name = value.type_name();
@@ -76,9 +89,9 @@ impl ValueFormatter {
         let (mut text, before) = (Truncated::default(), clock());
         *self.inspection.suspect.lock() = Some(name);
         self.is_formatting.set(true);
-        let result = panic::catch_unwind(AssertUnwindSafe(|| write!(text, "{value:?}")));
+        let result = self.write(&mut text, &value);
         self.is_formatting.set(false);
-        if result.is_err() || clock() != before || self.is_disturbed.get() {
+        if result.is_none() || clock() != before || self.is_disturbed.get() {
             self.is_disturbed.set(true);
             return None;
         }
@@ -86,7 +99,7 @@ impl ValueFormatter {
         Some(match (result, text.length > RAW_LENGTH_MAX) {
             // The length of a repetition that was cut short is unknown.
             (_, true) => abridged(&text.text, LENGTH_MAX).into(),
-            (Ok(Ok(())), false) => abridged(&abbreviated(&text.text), LENGTH_MAX).into(),
+            (Some(Ok(())), false) => abridged(&abbreviated(&text.text), LENGTH_MAX).into(),
             _ => UNFORMATTABLE.into(),
         })
     }

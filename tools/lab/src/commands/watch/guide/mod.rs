@@ -19,6 +19,7 @@ use labtrace::report::Report;
 use crate::kit::choice::Choice;
 use crate::run::next_step::{Version, Work};
 use crate::run::saved_grades::{SavedGrade, SavedGrades};
+use crate::run::status::Status;
 use crate::show::WatchBody;
 
 /// What a round of grading has found out about its version of the code.
@@ -85,8 +86,12 @@ impl<'a> Guide<'a> {
             _ => None,
         };
         // An edit to one lab leaves the results of earlier labs valid.
-        let source = |work: &Work<'_>, id: &str| work.current.tests.get(id).map(|grade| grade.source.clone());
-        self.reports.retain(|id, _| source(&work, id) == source(&self.work, id));
+        let is_same_code = |test: &Test| {
+            let [new, old] = [&work.version, &self.work.version]
+                .map(|version| (&version.tests, version.sources.get(test.lab())));
+            new == old && work.current.tests.get(&test.id) == self.work.current.tests.get(&test.id)
+        };
+        self.reports.retain(|id, _| self.catalog.test(id).is_some_and(is_same_code));
         if work.choice() != self.work.choice() {
             self.stage = None;
         }
@@ -123,7 +128,10 @@ impl<'a> Guide<'a> {
                 }
             }
         }
-        let fixed = self.work.shown.filter(|test| self.work.current.has_passed(&test.id));
+        let is_fixed = |test: &&Test| {
+            matches!(self.work.current.tests.get(&test.id), Some(Status::Passed { unconfirmed: None, .. }))
+        };
+        let fixed = self.work.shown.filter(is_fixed);
         self.news.fixed = fixed.or(self.news.fixed);
         self.follow();
     }

@@ -69,11 +69,8 @@ impl<'a> Guide<'a> {
 
     /// True if a test has not run on this version, or not on all of its seeds.
     fn is_due(&self, test: &Test) -> bool {
-        self.work
-            .current
-            .tests
-            .get(&test.id)
-            .is_none_or(|grade| grade.is_short(test) && !self.reports.contains_key(&test.id))
+        !self.work.is_graded(test)
+            || (self.work.current.needs_run(&test.id) && !self.reports.contains_key(&test.id))
     }
 
     /// The test on the screen, if it is time to replace its brief report.

@@ -5,7 +5,7 @@ use labtrace::report::Report;
 
 use super::Guide;
 use crate::kit::prerequisites::builds_on;
-use crate::run::next_step::{Place, Position, failure, is_general, is_task_started};
+use crate::run::next_step::{Git, Place, Position, failure, is_general, is_task_started};
 use crate::show::{WatchBody, WatchScreen};
 
 impl<'a> Guide<'a> {
@@ -21,10 +21,11 @@ impl<'a> Guide<'a> {
             }
             (None, None) => (WatchBody::Guidance(self.guidance()), false, None),
         };
+        let completed = work.completed().pop();
         let stage = match work.position() {
             Position::At(place) => place.stage,
-            Position::Ungraded(stage) => self.stage.unwrap_or(stage),
-            Position::Finished => self.stage.or(work.route().pop()).unwrap_or(&self.catalog.stages[0]),
+            Position::Ungraded(stage) => completed.or(self.stage).unwrap_or(stage),
+            Position::Finished => completed.or(work.route().pop()).unwrap_or(&self.catalog.stages[0]),
         };
         let pending: Vec<&Test> = self.batches().concat();
         let mut expected = work.latest.clone();
@@ -101,8 +102,9 @@ impl<'a> Guide<'a> {
         }
         if let Some(done) = self.work.completed().last() {
             let done = done.id.to_uppercase();
+            let advice = if self.work.version.git == Git::Clean { "" } else { "; commit it" };
             return Some(format!(
-                "{done} is complete; commit it. The failure below is in {}.",
+                "{done} is complete{advice}. The failure below is in {}.",
                 place.stage.id.to_uppercase()
             ));
         }
@@ -142,6 +144,6 @@ impl<'a> Guide<'a> {
             None if news.trim().is_empty() => "The tests are running.".into(),
             None => String::new(),
         };
-        (news + &step).trim_start().into()
+        (news + &self.work.reservations("") + &step).trim_start().into()
     }
 }

@@ -1,39 +1,44 @@
-//! A model-based test of a learner's actions. The files, the records and the commands' decisions are real. Only the
+//! The model of a learner, for `actions.rs`. The files, the records and the commands' decisions are real. Only the
 //! grader is simulated: each lab's file says how many of its tasks are written, and which tests deviate from that.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 
-use labgrading::{Catalog, Class, Evidence, Test, Unwritten, files_under};
+use labgrading::{Catalog, Class, Evidence, SeedRange, Test, Unwritten, files_under};
 use labtrace::report::Report;
 
 use crate::commands::answer::history::{History, Labs};
 use crate::commands::watch::guide::{Guide, TestResult, Update};
-use crate::commands::{answer, hint, status, test};
+use crate::commands::{answer, hint, replay, status, test};
 use crate::kit::choice::Choice;
-use crate::kit::{Code, Kit, applied, pristine};
+use crate::kit::{Code, Kit, pristine};
 use crate::os::archive::{Files, tar};
 use crate::os::disk;
 use crate::run::next_step::{Work, write_shown};
-use crate::run::saved_grades::{self, SavedGrade, SavedGrades};
+use crate::run::saved_grades::{self, SavedFailure, SavedGrade, SavedGrades};
 use crate::show::dashboard::pane_height;
-use crate::students::sample_catalog;
 use crate::terminal::Size;
 
-const FILES: [(&str, &str); 2] = [("2", "labraft/src/raft.rs"), ("3", "labkv/src/server.rs")];
+const FILES: [(&str, &str); 3] =
+    [("2", "labraft/src/raft.rs"), ("3", "labkv/src/server.rs"), ("4", "labshard/src/shards.rs")];
+
+/// The only seed on which a rare bug shows.
+pub(super) const RARE_SEED: u64 = 922;
 
 /// Nothing calls the `todo!` of these stages, so their tests fail with a report until they are written.
-const WITHOUT_A_STOP: [&str; 2] = ["2c", "3b"];
+const WITHOUT_A_STOP: [&str; 3] = ["2c", "3b", "4b"];
 
 /// What the learner's files contain.
 #[derive(Clone, Debug, Default)]
-struct Model {
+pub(super) struct Model {
     /// The number of tasks that are written, in the order of the course.
-    written: usize,
+    pub(super) written: usize,
     /// The ID of the checkpoint that those tasks fail.
-    bug: Option<String>,
+    pub(super) bug: Option<String>,
+    /// The ID of a checkpoint that they fail only on [`RARE_SEED`].
+    rare_bug: Option<String>,
     /// The ID of a checkpoint that passes, although its task may not be written.
     accident: Option<String>,
     /// For each lab that the learner has edited since its skeleton or answer, the number of the last edit.
@@ -41,22 +46,24 @@ struct Model {
 }
 
 /// The ID of a test, and the number of a task.
-type Named = Option<(String, Option<u32>)>;
+pub(super) type Named = Option<(String, Option<u32>)>;
 
-struct Learner<'a> {
+pub(super) struct Learner<'a> {
     catalog: &'a Catalog,
-    kit: Kit,
+    pub(super) kit: Kit,
     /// The stage and the number of each task.
-    tasks: Vec<(&'a str, u32)>,
-    skeletons: Files,
-    model: Model,
+    pub(super) tasks: Vec<(&'a str, u32)>,
+    pub(super) skeletons: Files,
+    pub(super) model: Model,
     /// For each `--apply`: the model and the choice before it, and the labs that it did not change.
-    undoable: Vec<(Model, Choice, Labs)>,
-    watch: Option<Guide<'a>>,
+    pub(super) undoable: Vec<(Model, Choice, Labs)>,
+    pub(super) watch: Option<Guide<'a>>,
+    /// The failures that no command may forget: the test, the hashes of the files and of the tests, and the seed.
+    pub(super) seen: RefCell<BTreeSet<(String, String, String, u64)>>,
 }
 
 impl<'a> Learner<'a> {
-    fn new(catalog: &'a Catalog, root: &Path) -> Learner<'a> {
+    pub(super) fn new(catalog: &'a Catalog, root: &Path) -> Learner<'a> {
         let tasks: BTreeSet<_> =
             catalog.tests.iter().filter_map(|test| Some((test.stage(), test.due_task()?))).collect();
         let mut learner = Learner {
@@ -67,16 +74,16 @@ impl<'a> Learner<'a> {
             model: Model::default(),
             undoable: Vec::new(),
             watch: None,
+            seen: RefCell::default(),
         };
         learner.skeletons = learner.labs().into_values().flatten().collect();
         disk::write(&root.join(pristine::ORIGINAL), tar(&learner.skeletons)).unwrap();
-        fs::create_dir_all(root.join("labshard/src")).unwrap();
         learner.save();
         learner
     }
 
     /// The position in the course of the last task that a test needs.
-    fn task_of(&self, test: &Test) -> usize {
+    pub(super) fn task_of(&self, test: &Test) -> usize {
         let last = (test.stage(), test.due_task().unwrap_or(u32::MAX));
         self.tasks.iter().rposition(|task| *task <= last).unwrap()
     }
@@ -85,8 +92,8 @@ impl<'a> Learner<'a> {
         let mut labs = Labs::new();
         for (lab, path) in FILES {
             let of_lab = |id: &Option<String>| id.clone().filter(|id| id.starts_with(lab));
-            let Model { written, bug, accident, edits } = &self.model;
-            let mut text = format!("// {:?} {:?} {:?}\n", edits.get(lab), of_lab(bug), of_lab(accident));
+            let Model { written, bug, rare_bug, accident, edits } = &self.model;
+            let mut text = format!("// {:?} {:?}\n", edits.get(lab), [bug, rare_bug, accident].map(of_lab));
             for (stage, task) in self.tasks[*written..].iter().filter(|task| task.0.starts_with(lab)) {
                 text += &format!("todo!(\"{}: task {task}\");\n", stage.to_uppercase());
             }
@@ -95,13 +102,13 @@ impl<'a> Learner<'a> {
         labs
     }
 
-    fn save(&self) {
+    pub(super) fn save(&self) {
         for (path, content) in self.labs().into_values().flatten() {
             disk::write(&self.kit.root().join(path), content).unwrap();
         }
     }
 
-    fn work(&self) -> Work<'a> {
+    pub(super) fn work(&self) -> Work<'a> {
         Work::read(self.catalog, &self.kit, &[Code::STUDENT]).unwrap()
     }
 
@@ -111,7 +118,7 @@ impl<'a> Learner<'a> {
     }
 
     /// Writes a task, or edits a written one, and leaves a bug in it or none.
-    fn write(&mut self, task: usize, is_wrong: bool, edit: usize) {
+    pub(super) fn write(&mut self, task: usize, is_wrong: bool, edit: usize) {
         let test = self.checkpoint_of(task);
         self.model.written = self.model.written.max(task + 1);
         self.model.bug = is_wrong.then(|| test.id.clone());
@@ -121,7 +128,7 @@ impl<'a> Learner<'a> {
     }
 
     /// Makes a checkpoint pass whose task comes two after the next, if that is in the same stage.
-    fn pass_by_accident(&mut self, edit: usize) {
+    pub(super) fn pass_by_accident(&mut self, edit: usize) {
         let Some([next, _, later]) = self.tasks.get(self.model.written..self.model.written + 3) else {
             return;
         };
@@ -133,64 +140,100 @@ impl<'a> Learner<'a> {
         }
     }
 
-    /// Grades tests of one stage.
-    fn run(&self, tests: &[&'a Test]) -> Vec<TestResult> {
-        let source = self.kit.source(Code::STUDENT, tests[0].lab()).unwrap();
-        let wrong = SavedGrade {
-            summary: "S0 went wrong".into(),
-            seed: Some(1),
-            rule: None,
-            ..SavedGrade::violating("", Evidence::Act)
-        };
+    /// Adds a bug to a written task that only a long run finds, or removes that bug.
+    pub(super) fn toggle_rare_bug(&mut self, task: usize, edit: usize) {
+        let test = self.checkpoint_of(task);
+        if task < self.model.written {
+            self.model.rare_bug = self.model.rare_bug.is_none().then(|| test.id.clone());
+            self.model.edits.insert(test.lab().into(), edit);
+            self.save();
+        }
+    }
+
+    /// How a test fails on every seed, if it does.
+    fn common_failure(&self, test: &Test) -> Option<SavedFailure> {
+        let is_lucky = self.model.accident.as_ref() == Some(&test.id);
+        if self.task_of(test) < self.model.written || is_lucky {
+            return (self.model.bug.as_ref() == Some(&test.id)).then(wrong);
+        }
+        let (stage, task) = self.tasks[self.model.written];
+        let todo = format!("{}: task {task}", stage.to_uppercase());
+        let stopped =
+            SavedFailure::saying(Class::NotStarted, &Unwritten::new("raft.rs:1", &todo).to_string());
+        Some(if WITHOUT_A_STOP.contains(&stage) { wrong() } else { stopped })
+    }
+
+    /// Grades tests of one stage, on the `named` seeds or else on those that the kit chooses.
+    fn run(&self, work: &Work<'a>, tests: &[&'a Test], named: Option<SeedRange>) -> Vec<TestResult> {
+        let source = &work.version.sources[tests[0].lab()][0];
         let mut results = Vec::new();
         for test in tests {
-            let is_lucky = self.model.accident.as_ref() == Some(&test.id);
-            let grade = if self.task_of(test) >= self.model.written && !is_lucky {
-                let (stage, task) = self.tasks[self.model.written];
-                let todo = format!("{}: task {task}", stage.to_uppercase());
-                let summary = Unwritten::new("raft.rs:1", &todo).to_string();
-                let stopped = SavedGrade { class: Some(Class::NotStarted), summary, ..SavedGrade::default() };
-                if WITHOUT_A_STOP.contains(&stage) { wrong.clone() } else { stopped }
-            } else if self.model.bug.as_ref() == Some(&test.id) {
-                wrong.clone()
-            } else {
-                SavedGrade { passed: test.seeds, ..SavedGrade::default() }
+            let mut grade = SavedGrade {
+                source: source.clone(),
+                tests: work.version.tests.clone(),
+                ..SavedGrade::default()
             };
+            for seeds in named.map_or_else(|| work.seeds(test), |seeds| vec![seeds]) {
+                let is_found = self.model.rare_bug.as_ref() == Some(&test.id)
+                    && (seeds.first..=seeds.last).contains(&RARE_SEED);
+                let common = self
+                    .common_failure(test)
+                    .map(|failure| SavedFailure { seed: Some(seeds.first), ..failure });
+                grade.failures.extend(
+                    common.or_else(|| is_found.then(|| SavedFailure { seed: Some(RARE_SEED), ..wrong() })),
+                );
+                if !grade.failures.is_empty() {
+                    break;
+                }
+                grade.passed.push(seeds);
+            }
+            let reported = grade.failures.last().filter(|failure| failure.class != Class::NotStarted);
             let report =
-                grade.seed.map(|_| Report::from_text(&format!("FAIL {}\n{}", test.id, grade.summary)));
-            results.push(TestResult {
-                id: test.id.clone(),
-                grade: SavedGrade { source: source.clone(), ..grade },
-                report,
-            });
+                reported.map(|failure| Report::from_text(&format!("FAIL {}\n{}", test.id, failure.summary)));
+            results.push(TestResult { id: test.id.clone(), grade, report });
         }
         results
     }
 
-    fn run_and_store(&self, tests: &[&'a Test]) -> Vec<TestResult> {
-        let results = self.run(tests);
-        saved_grades::store(&self.kit, paired(tests, &results)).unwrap();
+    pub(super) fn run_and_store(
+        &self,
+        work: &Work<'a>,
+        tests: &[&'a Test],
+        named: Option<SeedRange>,
+    ) -> Vec<TestResult> {
+        let results = self.run(work, tests, named);
+        saved_grades::store(&self.kit, &paired(tests, &results)).unwrap();
+        for TestResult { id, grade, .. } in &results {
+            let seed = grade.failures.last().and_then(|failure| failure.seed);
+            self.seen
+                .borrow_mut()
+                .extend(seed.map(|seed| (id.clone(), grade.source.clone(), grade.tests.clone(), seed)));
+        }
         results
     }
 
     /// `cargo lab test`, with the tests of these stages. Returns what its `Next` line names.
-    fn grade(&self, stages: &[&'a str]) -> Named {
+    pub(super) fn grade(&self, stages: &[&'a str], named: Option<SeedRange>) -> Named {
         let before = self.work();
         let mut tests = Vec::new();
         let mut results = Vec::new();
         for stage in stages {
             let of_stage: Vec<&Test> = self.catalog.tests_of(stage).collect();
-            results.extend(self.run_and_store(&of_stage));
+            results.extend(self.run_and_store(&before, &of_stage, named));
             tests.extend(of_stage);
         }
-        let work = test::after_run(self.catalog, &tests, before, paired(&tests, &results));
+        let work = test::after_run(self.catalog, &tests, before.clone(), paired(&tests, &results));
         test::remember(&self.kit, &work).unwrap();
+        assert!(
+            work.changes().green.iter().all(|id| before.current.failure(id).is_none()),
+            "the code is the same"
+        );
         let next = next_in(&work.describe(""));
         assert_eq!(self.agreed(), next);
         next
     }
 
-    fn apply(&mut self, tasks: usize) {
+    pub(super) fn apply(&mut self, tasks: usize) {
         let before = (self.model.clone(), Choice::read(&self.kit).unwrap());
         let mut unchanged = self.labs();
         let own = self.own_files();
@@ -209,15 +252,16 @@ impl<'a> Learner<'a> {
         // The next task is known without a run, and the answer is never graded.
         self.check_position(&self.agreed());
         let mut guide = Guide::new(self.catalog);
-        self.run_watch(&mut guide, |batch| {
-            assert!(self.task_of(batch[0]) >= tasks, "it grades the answer: {}", batch[0].id);
-            self.run(batch)
+        self.run_watch(&mut guide, |work, batch| {
+            let is_due = self.task_of(batch[0]) >= tasks
+                || work.is_graded(batch[0]) && work.current.needs_run(&batch[0].id);
+            assert!(is_due, "it grades the answer: {}", batch[0].id);
+            self.run(work, batch, None)
         });
     }
 
-    fn undo(&mut self) {
+    pub(super) fn undo(&mut self) {
         let mut own = self.own_files();
-        let grades = saved_grades::read(&self.kit).unwrap().tests.len();
         let mut has_asked = false;
         let result = History::open(&self.kit, &self.skeletons).undo(|_| {
             has_asked = true;
@@ -239,7 +283,6 @@ impl<'a> Learner<'a> {
         assert!(has_asked || own.is_empty());
         assert_backed_up(&own, result.unwrap().backup);
         assert_eq!(Choice::read(&self.kit).unwrap(), choice);
-        assert_eq!(saved_grades::read(&self.kit).unwrap().tests.len(), grades);
     }
 
     fn own_files(&self) -> Files {
@@ -257,6 +300,9 @@ impl<'a> Learner<'a> {
             _ => None,
         };
         assert_eq!(hinted, named.as_ref().map(|(id, _)| id));
+        if let Some(place) = place.filter(|place| work.latest.failure(&place.test.id).is_some()) {
+            assert_eq!(replay::current_failure(&work).unwrap().id, place.test.id);
+        }
         let size = Size { columns: 200, rows: 100 };
         let status = status::text(self.catalog, &self.kit, &[Code::STUDENT], size).unwrap();
         assert_eq!(next_in(&status), named);
@@ -264,43 +310,76 @@ impl<'a> Learner<'a> {
         named
     }
 
-    /// A failure comes first, and otherwise the first task that is not written.
+    /// A failure comes first, and otherwise the first task that is not written. A stage of lab 4 must be begun or chosen.
     fn check_position(&self, named: &Named) {
+        let work = self.work();
         let test = named.as_ref().map(|(id, _)| self.catalog.test(id).unwrap());
-        match &self.model.bug {
-            Some(bug) => assert_eq!(test.unwrap().id, *bug),
-            None => assert_eq!(test.map_or(self.tasks.len(), |test| self.task_of(test)), self.model.written),
+        let rare_bug = self.model.rare_bug.as_ref().filter(|id| work.current.failure(id).is_some());
+        let bugs: Vec<&String> = self.model.bug.iter().chain(rare_bug).collect();
+        let next = self.tasks.get(self.model.written);
+        let is_offered = |&(stage, task): &(&str, u32)| {
+            stage.starts_with('4') && task == 1 && work.choice().stage.is_none()
+        };
+        if !bugs.is_empty() {
+            assert!(bugs.contains(&&test.unwrap().id), "{named:?}");
+        } else if next.is_none_or(is_offered) {
+            assert_eq!(*named, None);
+        } else {
+            assert_eq!(self.task_of(test.unwrap()), self.model.written);
         }
     }
 
-    fn run_watch(&self, guide: &mut Guide<'a>, run: impl Fn(&[&'a Test]) -> Vec<TestResult>) -> Named {
+    fn run_watch(
+        &self,
+        guide: &mut Guide<'a>,
+        run: impl Fn(&Work<'a>, &[&'a Test]) -> Vec<TestResult>,
+    ) -> Named {
         guide.save(self.work());
         finish(guide, run)
     }
 
-    /// What `watch` names in a kit with the same files and the same choice, in which nothing has ever happened.
-    fn in_fresh_kit(&self) -> Named {
-        let Work { mut version, chosen, .. } = self.work();
+    /// What `watch` names in a kit with the same files and the same choice, in which nothing has ever happened. It knows
+    /// the rare seed only if this kit does.
+    pub(super) fn in_fresh_kit(&self) -> Named {
+        let Work { mut version, chosen, saved, .. } = self.work();
         version.applied.clear();
         version.answered.clear();
-        let mut work = Work::new(self.catalog, version, SavedGrades::default());
+        let mut known = SavedGrades::default();
+        if let Some(test) = self.model.rare_bug.as_ref().and_then(|id| self.catalog.test(id))
+            && saved.seeds(test, |grade| version.produced(test.lab(), grade)).len() > 1
+        {
+            known.insert(test, SavedGrade::failing("", SavedFailure { seed: Some(RARE_SEED), ..wrong() }));
+        }
+        let mut work = Work::new(self.catalog, version, known);
         work.chosen = chosen;
         let mut guide = Guide::new(self.catalog);
         guide.save(work);
-        finish(&mut guide, |batch| self.run(batch))
+        finish(&mut guide, |work, batch| self.run(work, batch, None))
     }
 
-    fn check(&mut self) {
+    /// A failure stays while the files and the tests do. A rare one also comes back with them.
+    fn check_failures(&self) {
+        let work = self.work();
+        self.seen.borrow_mut().retain(|(id, source, tests, seed)| {
+            let grade = SavedGrade { source: source.clone(), tests: tests.clone(), ..SavedGrade::default() };
+            let is_current = work.version.produced(self.catalog.test(id).unwrap().lab(), &grade);
+            assert!(!is_current || work.current.failure(id).is_some(), "the failure of {id} is forgotten");
+            is_current || *seed == RARE_SEED
+        });
+    }
+
+    pub(super) fn check(&mut self) {
         for (path, content) in self.labs().into_values().flatten() {
             assert_eq!(fs::read(self.kit.root().join(path)).unwrap(), content);
         }
+        self.check_failures();
         let named = self.agreed();
         if self.model.written == 0 && self.model.edits.is_empty() && self.work().choice().test.is_none() {
             self.check_position(&named);
         }
         let Some(mut guide) = self.watch.take() else { return };
         let fresh = self.in_fresh_kit();
-        assert_eq!(self.run_watch(&mut guide, |batch| self.run_and_store(batch)), fresh);
+        assert_eq!(self.run_watch(&mut guide, |work, batch| self.run_and_store(work, batch, None)), fresh);
         if guide.work.choice() == Choice::default() {
             self.check_position(&fresh);
         }
@@ -314,11 +393,12 @@ impl<'a> Learner<'a> {
 }
 
 /// Lets `watch` run all its tests, checks each screen, and returns what the last one names.
-fn finish<'a>(guide: &mut Guide<'a>, run: impl Fn(&[&'a Test]) -> Vec<TestResult>) -> Named {
+fn finish<'a>(guide: &mut Guide<'a>, run: impl Fn(&Work<'a>, &[&'a Test]) -> Vec<TestResult>) -> Named {
     let version = guide.work.version.clone();
     guide.update(&version, Update::Warnings(vec!["a long warning ".repeat(120)]));
     while let batch @ [_, ..] = &guide.next_batch()[..] {
-        guide.update(&version, Update::Graded(run(batch)));
+        let results = run(&guide.work, batch);
+        guide.update(&version, Update::Graded(results));
         let screen = guide.screen();
         let text = screen.text(&screen.body.laid_out(80), 80);
         let top: String = text.split_inclusive('\n').take(pane_height(Size::USUAL)).collect();
@@ -328,6 +408,10 @@ fn finish<'a>(guide: &mut Guide<'a>, run: impl Fn(&[&'a Test]) -> Vec<TestResult
     }
     let screen = guide.screen();
     screen.focus.map(|test| (test.id.clone(), screen.task.and_then(|test| test.owning_task)))
+}
+
+fn wrong() -> SavedFailure {
+    SavedFailure { evidence: Some(Evidence::Act), ..SavedFailure::saying(Class::Safety, "S0 went wrong") }
 }
 
 fn paired<'a>(tests: &[&'a Test], results: &[TestResult]) -> Vec<(&'a Test, SavedGrade)> {
@@ -349,7 +433,7 @@ fn assert_backed_up(own: &Files, backup: Option<PathBuf>) {
     }
 }
 
-fn contents(folder: Option<PathBuf>) -> Files {
+pub(super) fn contents(folder: Option<PathBuf>) -> Files {
     let mut files = Files::new();
     let Some(folder) = folder else { return files };
     for file in files_under(&folder).unwrap() {
@@ -357,72 +441,4 @@ fn contents(folder: Option<PathBuf>) -> Files {
         files.insert(path, fs::read(&file).unwrap());
     }
     files
-}
-
-#[test]
-fn all_commands_name_what_a_fresh_kit_names_after_any_sequence_of_actions() {
-    let mut catalog = sample_catalog();
-    catalog.stages.retain(|stage| !stage.is_optional);
-    catalog.tests.retain(|test| catalog.stages.iter().any(|stage| stage.id == test.stage()));
-    let all: Vec<&str> = catalog.stages.iter().map(|stage| stage.id.as_str()).collect();
-    for seed in 0..40 {
-        let mut hasher = DefaultHasher::new();
-        let mut below = |limit: usize| {
-            seed.hash(&mut hasher);
-            hasher.finish() as usize % limit
-        };
-        let folder = tempfile::tempdir().unwrap();
-        let mut learner = Learner::new(&catalog, folder.path());
-        let mut versions = Vec::new();
-        for step in 0..30 {
-            let action = below(18);
-            println!("seed {seed}, step {step}: action {action} on {:?}", learner.model);
-            versions.push(learner.model.clone());
-            let next = learner.model.written.min(learner.tasks.len() - 1);
-            let faulty = learner.model.bug.as_ref().map(|id| learner.task_of(catalog.test(id).unwrap()));
-            match action {
-                0..=2 => learner.write(faulty.unwrap_or(next), false, step),
-                3 => learner.write(faulty.unwrap_or(next), true, step),
-                4 => learner.write(faulty.unwrap_or(below(next + 1)), true, step),
-                5 => _ = learner.grade(&[learner.tasks[faulty.unwrap_or(next)].0]),
-                6 => _ = learner.grade(&[all[below(all.len())]]),
-                7 => assert_eq!(learner.grade(&all), learner.in_fresh_kit()),
-                8 if learner.watch.is_some() => learner.watch = None,
-                8 | 9 => learner.watch = Some(Guide::new(&catalog)),
-                10 => learner.apply(1 + below(learner.tasks.len())),
-                11 => learner.undo(),
-                12 | 13 => {
-                    learner.model = versions[below(versions.len())].clone();
-                    learner.save();
-                }
-                14 => learner.pass_by_accident(step),
-                15 => {
-                    let test = catalog.tests.get(below(3 * catalog.tests.len()));
-                    let choice = test.map(|test| learner.work().choice().with_test(test));
-                    choice.unwrap_or_default().write(&learner.kit).unwrap();
-                }
-                // Either cache may be missing already.
-                16 => _ = fs::remove_dir_all(learner.kit.target()),
-                _ => _ = fs::remove_file(folder.path().join(applied::RECORD)),
-            }
-            learner.check();
-        }
-    }
-}
-
-#[test]
-fn a_failed_write_changes_neither_the_files_nor_the_choice() {
-    let catalog = sample_catalog();
-    let folder = tempfile::tempdir().unwrap();
-    let mut learner = Learner::new(&catalog, folder.path());
-    learner.write(0, false, 0);
-    learner.grade(&["2a"]);
-    // A folder is in the way of the last file.
-    fs::create_dir_all(folder.path().join("labraft/src/raft/log.rs")).unwrap();
-    let before = contents(Some(folder.path().into()));
-    let files = ["labraft/src/raft.rs", "labraft/src/raft/log.rs"].map(|path| (path.to_owned(), Vec::new()));
-    let history = History::open(&learner.kit, &learner.skeletons);
-    let error = history.apply([("2".into(), files.into())].into(), &[], Choice::of_stage("2b")).unwrap_err();
-    assert!(error.to_string().ends_with("Nothing was changed."), "{error}");
-    assert_eq!(contents(Some(folder.path().into())), before);
 }

@@ -1,5 +1,6 @@
 //! Tests of the guide, with a simulated grader.
 
+mod actions;
 mod learner;
 
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -8,6 +9,7 @@ use labgrading::{Class, Evidence, Unwritten};
 
 use super::*;
 use crate::kit::hints;
+use crate::run::saved_grades::SavedFailure;
 use crate::show::WatchScreen;
 use crate::students::sample_catalog;
 
@@ -40,13 +42,17 @@ impl Code {
         let (grade, report) = if (test.stage(), test.task.unwrap_or(0)) > self.written {
             let summary =
                 Unwritten::new("raft.rs:1", &format!("{}: {}", test.stage(), self.hash())).to_string();
-            (SavedGrade { class: Some(Class::NotStarted), summary, ..SavedGrade::default() }, None)
+            (SavedGrade::failing("", SavedFailure::saying(Class::NotStarted, &summary)), None)
         } else if self.bugs.contains(&test.id) {
             let taught = hints().unwrap().rules_of(test).filter(|_| self.bugs.len() < 3);
-            let grade = SavedGrade::violating(taught.map_or("NO_PANIC", |rules| &rules[0]), Evidence::Act);
-            (grade, Some(Report::from_text(&format!("{} {}", test.id, self.hash()))))
+            let failure =
+                SavedFailure::violating(taught.map_or("NO_PANIC", |rules| &rules[0]), Evidence::Act);
+            (
+                SavedGrade::failing("", failure),
+                Some(Report::from_text(&format!("{} {}", test.id, self.hash()))),
+            )
         } else {
-            (SavedGrade { passed: test.seeds, ..SavedGrade::default() }, None)
+            (SavedGrade::passing("", 1, test.seeds), None)
         };
         TestResult { id: test.id.clone(), grade: SavedGrade { source: self.hash(), ..grade }, report }
     }
@@ -72,7 +78,7 @@ impl<'a> Guide<'a> {
     }
 
     fn edit(&mut self, code: &Code) -> &mut Self {
-        let mut work = Work::new(self.catalog, code.version(), self.work.latest.clone());
+        let mut work = Work::new(self.catalog, code.version(), self.work.saved.clone());
         work.chosen = self.work.chosen.clone();
         work.shown = self.work.shown;
         self.save(work);
@@ -211,7 +217,7 @@ fn a_test_that_passed_by_accident_is_no_news_when_it_fails() {
     let lucky = catalog.test("2b::ack_for_what_was_sent").unwrap();
     let wrong = code(("2b", 1), &["2b::start_appends"]);
     let mut guide = Guide::at(&catalog, &wrong);
-    let grade = SavedGrade { source: wrong.hash(), ..SavedGrade::default() };
+    let grade = SavedGrade::passing(&wrong.hash(), 1, lucky.seeds);
     guide.update(
         &wrong.version(),
         Update::Graded(vec![TestResult { id: lucky.id.clone(), grade, report: None }]),
@@ -277,9 +283,9 @@ fn a_stage_opens_with_its_task_beside_its_failure() {
         guide.edit(code);
         while !guide.next_batch().is_empty() {
             let mut results: Vec<TestResult> = guide.next_batch().iter().map(|test| code.run(test)).collect();
-            for result in &mut results {
-                result.grade.rule = None;
-                result.grade.summary += "S0 forgot its vote";
+            for failure in results.iter_mut().flat_map(|result| &mut result.grade.failures) {
+                failure.rule = None;
+                failure.summary += "S0 forgot its vote";
             }
             guide.update(&code.version(), Update::Graded(results));
         }
@@ -296,7 +302,7 @@ fn a_stage_opens_with_its_task_beside_its_failure() {
     assert!(text.contains("\nFAIL 2c::vote_is_saved: S0 forgot its vote"), "{text}");
 
     let mut restarted = Guide::new(&catalog);
-    restarted.work.latest = guide.work.latest.clone();
+    restarted.work.saved = guide.work.saved.clone();
     assert!(finish(&mut restarted, &arrived).starts_with("You are at task 1."));
     assert!(matches!(restarted.screen().body, WatchBody::Report(_)));
 
@@ -316,7 +322,9 @@ fn check(guide: &Guide<'_>, screen: &WatchScreen<'_>, before: &WatchBody, code: 
             assert!(!text.contains("`todo!`") || text.contains(&code.hash()), "{text}")
         }
     }
-    assert!(screen.grades.tests.values().all(|grade| grade.source == code.hash()));
+    for (id, status) in &screen.grades.tests {
+        assert_eq!(status.failure(), code.run(guide.catalog.test(id).unwrap()).grade.failures.last());
+    }
     let is_passing = |test: &Test| screen.grades.has_passed(&test.id);
     assert!(!screen.focus.is_some_and(is_passing), "a fix is confirmed at once");
     let completed = guide.work.completed();

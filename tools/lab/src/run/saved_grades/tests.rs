@@ -1,0 +1,137 @@
+//! Tests of how evidence is kept, and of the status that follows from it.
+
+use labgrading::Class;
+
+use super::*;
+use crate::run::status::Changes;
+use crate::students::sample_catalog;
+
+struct Runs {
+    test: Test,
+    saved: SavedGrades,
+}
+
+impl Runs {
+    fn new() -> Runs {
+        Runs { test: sample_catalog().tests[0].clone(), saved: SavedGrades::default() }
+    }
+
+    /// Returns true if it is news.
+    fn add(&mut self, grade: SavedGrade) -> bool {
+        let source = grade.source.clone();
+        let old = self.saved.status(&self.test, |other| other.source == source);
+        self.saved.insert(&self.test, grade);
+        let mut changes = Changes::default();
+        changes.add(&self.test, old.as_ref(), &self.status(&source), &[]);
+        changes != Changes::default()
+    }
+
+    fn status(&self, source: &str) -> Status {
+        self.saved.status(&self.test, |grade| grade.source == source).unwrap()
+    }
+
+    fn failed_seed(&self, source: &str) -> Option<u64> {
+        let Status::Failed(failure) = self.status(source) else { return None };
+        failure.seed
+    }
+
+    fn seeds(&self, source: &str) -> Vec<String> {
+        self.saved
+            .seeds(&self.test, |grade| grade.source == source)
+            .iter()
+            .map(SeedRange::to_string)
+            .collect()
+    }
+}
+
+fn failure(source: &str, seed: u64, seeds_asked: u64) -> SavedGrade {
+    SavedGrade::failing(
+        source,
+        SavedFailure { seed: Some(seed), seeds_asked, ..SavedFailure::saying(Class::Safety, "") },
+    )
+}
+
+#[test]
+fn only_a_run_of_its_own_seed_removes_a_failure() {
+    let mut runs = Runs::new();
+    runs.add(failure("a", 922, 3000));
+    for last in [1, 20, 921] {
+        assert!(!runs.add(SavedGrade::passing("a", 1, last)));
+        assert_eq!(runs.failed_seed("a"), Some(922));
+    }
+    assert_eq!(runs.seeds("a"), ["seeds 1-20", "seed 922"]);
+    runs.add(SavedGrade::passing("a", 922, 922));
+    assert_eq!(runs.status("a"), Status::Passed { seeds: 921, unconfirmed: None });
+}
+
+#[test]
+fn a_regression_runs_after_edits_until_it_passes_and_that_is_no_fix() {
+    let mut runs = Runs::new();
+    runs.add(failure("a", 922, 3000));
+    runs.add(failure("b", 922, 21));
+    runs.add(failure("c", 4, 21));
+    assert_eq!(runs.seeds("d"), ["seeds 1-20", "seed 922"]);
+    assert!(!runs.add(SavedGrade::passing("d", 1, 20)));
+    assert_eq!(runs.status("d"), Status::PartlyRun);
+    assert!(!runs.add(SavedGrade::passing("d", 922, 922)));
+    let unconfirmed = Some(Regression { seed: 922, long_run: 3000 });
+    assert_eq!(runs.status("d"), Status::Passed { seeds: 20, unconfirmed });
+    runs.add(SavedGrade::passing("d", 1, 3000));
+    assert_eq!(runs.status("d"), Status::Passed { seeds: 3000, unconfirmed: None });
+
+    runs.add(SavedGrade::passing("e", 1, 20));
+    assert_eq!(runs.seeds("f"), ["seeds 1-20"]);
+    assert_eq!(runs.failed_seed("a"), Some(922), "a checkout brings the failure back");
+    assert_eq!(runs.seeds("a"), ["seeds 1-20", "seed 922"]);
+}
+
+#[test]
+fn single_seeds_neither_earn_points_nor_refute_a_median() {
+    let mut runs = Runs::new();
+    let sample = Some(runs.test.default_seeds());
+    runs.add(SavedGrade::failing(
+        "slow",
+        SavedFailure { sample, ..SavedFailure::saying(Class::Performance, "") },
+    ));
+    for source in ["slow", "fast"] {
+        for seed in 1..=20 {
+            assert!(!runs.add(SavedGrade::passing(source, seed, seed)));
+        }
+        assert_eq!(runs.status(source).is_open(), source == "slow");
+    }
+    assert_eq!(runs.status("fast"), Status::PartlyRun);
+    assert!(runs.add(SavedGrade::passing("fast", 1, 20)));
+}
+
+#[test]
+fn a_test_keeps_a_bounded_number_of_versions() {
+    let mut runs = Runs::new();
+    for edit in 0..200 {
+        runs.add(failure(&format!("rare {edit}"), 922, 21));
+        runs.add(failure(&format!("common {edit}"), 1, 21));
+    }
+    assert_eq!(runs.saved.grades[&runs.test.id].len(), VERSIONS_MAX);
+}
+
+/// The file is from commit 4a79b50d.
+#[test]
+fn released_grades_open_as_outdated() {
+    let folder = tempfile::tempdir().unwrap();
+    let kit = Kit::at(folder.path().into(), folder.path().join("target"));
+    disk::write(
+        &notes::path(kit.target(), GRADES),
+        include_bytes!("../../../../../staff/released/status.json"),
+    )
+    .unwrap();
+    let catalog = sample_catalog();
+    let [failed, passed] = ["2a::vote_table", "2a::re_election"].map(|id| catalog.test(id).unwrap());
+    for _ in ["as released", "after a save"] {
+        let saved = read(&kit).unwrap();
+        let status = |test| saved.status(test, |grade| !grade.source.is_empty()).unwrap();
+        assert!(status(failed).is_outdated() && status(passed).is_outdated());
+        assert_eq!(status(failed).failure().unwrap().rule.as_deref(), Some("ONE_VOTE"));
+        assert_eq!(saved.seeds(failed, |_| false)[1], SeedRange::only(922));
+        assert_eq!(*status(passed).last(), Status::Passed { seeds: 20, unconfirmed: None });
+        store(&kit, &[]).unwrap();
+    }
+}
