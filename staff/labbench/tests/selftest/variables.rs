@@ -197,7 +197,17 @@ fn a_faulty_debug_loses_only_the_variables() {
             panic!("the real bug");
         };
         let (plain, watched) = (prepare(body).run(), watched(body));
-        assert_eq!((plain.hash, plain.failure), (watched.hash, watched.failure), "fault {number}");
+        let mut failure = watched.failure.unwrap();
+        let note = failure
+            .report
+            .find("  note      some values are left out")
+            .map(|at| failure.report.split_off(at));
+        assert_eq!(
+            note.is_some_and(|note| note.contains("selftest/variables.rs:")),
+            number == 0,
+            "fault {number}"
+        );
+        assert_eq!((plain.hash, plain.failure), (watched.hash, Some(failure)), "fault {number}");
         let reason = if number == last { Watching::TooLarge } else { Watching::Failed };
         assert_eq!(watched.trace.unwrap().watching(), reason, "fault {number}");
     }

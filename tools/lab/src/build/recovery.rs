@@ -9,26 +9,21 @@
 //! A build also holds a file lock, which ends with its process. So the marker of a live build is never taken for that of a
 //! dead one: the next build waits for the lock before it looks.
 
-use std::fs::{self, File, TryLockError};
+use std::fs::{self, File};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::thread;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::error::Error;
 use crate::os::disk::TIME_RESOLUTION;
 use crate::os::process_group;
-use crate::terminal::interrupt;
-use crate::terminal::progress::Progress;
+use crate::terminal::file_lock::wait_for_lock;
 
 /// The name of the marker file in cargo's target folder.
 const MARK: &str = "lab-building";
 
 /// The name of the lock file beside it. It is never removed, because two builds could then lock different files.
 pub(super) const LOCK: &str = "lab-building.lock";
-
-/// How often a build that waits for the lock checks for Ctrl-C.
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The marker for a build in progress.
 pub(super) struct Mark {
@@ -106,27 +101,6 @@ fn lock(path: &Path) -> Result<File, Error> {
     Ok(file)
 }
 
-/// Waits until `try_lock` succeeds, and shows the text `waiting` meanwhile. Returns false if the file cannot be locked.
-///
-/// # Errors
-///
-/// If the user interrupts it.
-pub fn wait_for_lock(try_lock: impl Fn() -> Result<(), TryLockError>, waiting: &str) -> Result<bool, Error> {
-    let mut progress = None;
-    // A blocking call would not notice Ctrl-C.
-    loop {
-        match try_lock() {
-            Err(TryLockError::WouldBlock) => {}
-            result => return Ok(result.is_ok()),
-        }
-        if interrupt::requested() {
-            return Err(Error::Interrupted(format!("interrupted while {waiting}")));
-        }
-        progress.get_or_insert_with(|| Progress::new(waiting));
-        thread::sleep(POLL_INTERVAL);
-    }
-}
-
 /// Reads the marker: the start time and the process group of the build. If the marker is only partly written, falls
 /// back to its modification time.
 fn read(target: &Path) -> Option<(SystemTime, Option<u32>)> {
@@ -148,6 +122,8 @@ fn remove(path: &Path) -> Result<(), Error> {
 
 #[cfg(test)]
 mod tests {
+    use std::thread;
+
     use super::*;
 
     fn write(path: &Path, age: Duration) {

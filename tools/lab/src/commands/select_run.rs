@@ -168,7 +168,8 @@ pub(super) fn run_for_verdict(
     }
     let Some(mut whole) = runner::failure_of(test, binaries, SeedRange::only(seed))? else { return Ok(run) };
     if let Some(report) = &mut whole.run.report {
-        report.add(SectionKind::Note, format!("the shrunk run passes, but the whole of seed {seed} fails"));
+        report
+            .insert(SectionKind::Note, format!("the shrunk run passes, but the whole of seed {seed} fails"));
     }
     Ok(whole.run)
 }

@@ -24,7 +24,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use labgrading::text::decode_lossily;
-use labgrading::{Catalog, Hints, Lab, Test, file_hash, is_of_module, source_hash, sources_under};
+use labgrading::{Catalog, Hints, Lab, Test, is_of_module, source_hash, sources_under};
 use laboutput::quoted;
 
 use crate::error::Error;
@@ -221,18 +221,6 @@ impl Kit {
         };
         let hashes: Vec<String> = labs.into_iter().map(hash).collect::<Result<_, Error>>()?;
         Ok(hashes.join("-"))
-    }
-
-    /// Hashes the kit's tests. The list of its files stands for the simulator and the checkers, which only an update changes.
-    pub(crate) fn tests_hash(&self) -> Result<String, Error> {
-        let stages = crate::students::valid().stages.iter();
-        let mut folders: BTreeSet<String> = stages.map(|stage| format!("{}/tests", stage.package)).collect();
-        folders.insert("tests".into());
-        let folders: Vec<&str> =
-            folders.iter().map(String::as_str).filter(|folder| self.root.join(folder).is_dir()).collect();
-        let tests =
-            source_hash(&self.root, &folders).map_err(|error| Error::file("read", &self.root, &error))?;
-        Ok(tests + &file_hash(&self.root.join(checksums::LIST)).unwrap_or_default())
     }
 
     /// Reads the Rust files of `modules`, sorted by path.

@@ -2,6 +2,7 @@
 //!
 //! Colours are used only on a terminal, and not if `NO_COLOR` is set or `TERM` is `dumb`.
 
+pub mod file_lock;
 pub(crate) mod full_screen;
 pub mod interrupt;
 pub mod progress;

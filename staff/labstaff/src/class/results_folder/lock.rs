@@ -4,7 +4,7 @@ use std::fs::{self, File, TryLockError};
 use std::path::Path;
 
 use lab::Error;
-use lab::build::wait_for_lock;
+use lab::terminal::file_lock::wait_for_lock;
 
 const FILE: &str = ".raftlab-lock";
 

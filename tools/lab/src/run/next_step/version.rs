@@ -8,7 +8,7 @@ use labgrading::{Catalog, Lab};
 use crate::error::Error;
 use crate::kit::applied::{self, hashes};
 use crate::kit::todos::{self, Todo, was_shipped_complete};
-use crate::kit::{Code, Kit, answers, pristine};
+use crate::kit::{Code, Kit, answers, checksums, pristine};
 use crate::os::archive::Files;
 use crate::run::saved_grades::SavedGrade;
 use crate::students::SourceFile;
@@ -66,7 +66,7 @@ impl Version {
         let mut version = Version {
             todos: todos::remaining(kit)?,
             answers: answers::stages(kit),
-            tests: kit.tests_hash()?,
+            tests: checksums::tests_hash(kit)?,
             git: Git::read(catalog, kit),
             ..Version::default()
         };

@@ -20,7 +20,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub(crate) use self::evidence::{SavedFailure, SavedGrade};
-use crate::build::recovery::wait_for_lock;
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::os::disk;
@@ -29,6 +28,7 @@ use crate::run::grade::Grades;
 use crate::run::notes::{self, read_note, write_note};
 use crate::run::status::{Regression, Status};
 use crate::run::traces;
+use crate::terminal::file_lock::wait_for_lock;
 
 const GRADES: &str = "status.json";
 

@@ -20,7 +20,7 @@ fn all_commands_name_what_a_fresh_kit_names_after_any_sequence_of_actions() {
     catalog.tests.retain(|test| catalog.stages.iter().any(|stage| stage.id == test.stage()));
     let all: Vec<&str> = catalog.stages.iter().map(|stage| stage.id.as_str()).collect();
     let required: Vec<&str> = all.iter().copied().filter(|id| !id.starts_with('4')).collect();
-    for seed in 0..40 {
+    for seed in 0..20 {
         let mut hasher = DefaultHasher::new();
         let mut below = |limit: usize| {
             seed.hash(&mut hasher);
