@@ -122,6 +122,7 @@ fn remove(path: &Path) -> Result<(), Error> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs::TryLockError;
     use std::thread;
 
     use super::*;
