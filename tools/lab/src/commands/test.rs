@@ -108,11 +108,10 @@ pub(super) fn grade_and_save(
     max_parallel: Option<NonZero<usize>>,
 ) -> Result<u8, Error> {
     let binaries = build::working_stages(catalog, kit, tests, code).inspect_err(|_| ungraded::warn(kit))?;
-    let read_work = || match code.is_students() {
-        true => Work::read(catalog, kit, &[code]),
-        false => Ok(Work::new(catalog, Version::default(), SavedGrades::default())),
+    let at_start = match code.is_students() {
+        true => Work::read(catalog, kit, &[code])?,
+        false => Work::new(catalog, Version::default(), SavedGrades::default()),
     };
-    let at_start = read_work()?;
     let seeds = |test: &Test| match seeds {
         Seeds::Named(range) => vec![range],
         Seeds::Default => vec![test.default_seeds()],
@@ -145,8 +144,7 @@ pub(super) fn grade_and_save(
         if matches!(format, Format::Text(_)) { binaries.with_quick_reports() } else { binaries.clone() };
     let mut grades =
         runner::all_with_early_failures(tests, &first_pass, seeds, max_parallel, tell, on_early_failure)?;
-    // The files may have been saved meanwhile.
-    let before = read_work()?;
+    let before = if code.is_students() { at_start.reread(kit, code)? } else { at_start.clone() };
     let tests_hash = &at_start.version.tests;
     let save = |grades: &Grades| {
         grades.keep_traces(kit)?;

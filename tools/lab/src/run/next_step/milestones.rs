@@ -154,15 +154,17 @@ impl<'a> Work<'a> {
         text
     }
 
-    /// The optional stages whose latest grades do not pass, although those of all that they build on do.
+    /// The optional stages off the route whose latest grades do not pass, although those of all that they build on do.
     pub(crate) fn open_stages(&self) -> Vec<&'a Stage> {
         let left: Vec<&Stage> =
             self.own_stages().filter(|stage| !self.latest.is_done(self.catalog, &stage.id)).collect();
         let is_open =
             |stage: &&Stage| stage.is_optional && !left.iter().any(|other| builds_on(&stage.id, &other.id));
         let mut open: Vec<&Stage> = left.iter().copied().filter(is_open).collect();
-        // The lab that is under way comes first.
         let under_way = self.of_optional_labs();
+        let route = self.route();
+        open.retain(|stage| !route.iter().any(|other| other.id == stage.id));
+        // The lab that is under way comes first.
         open.sort_by_key(|stage| !under_way.iter().any(|other| other.id == stage.id));
         open
     }

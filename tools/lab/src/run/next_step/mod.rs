@@ -119,7 +119,21 @@ impl<'a> Work<'a> {
 
     /// Reads the kit. A grade is current if it matches the files of one of `codes`.
     pub(crate) fn read(catalog: &'a Catalog, kit: &Kit, codes: &[Code]) -> Result<Self, Error> {
-        let work = Work::new(catalog, Version::read(catalog, kit, codes)?, saved_grades::read(kit)?);
+        Work::on(catalog, kit, Version::read(catalog, kit, codes)?)
+    }
+
+    /// Reads the kit's records again, and its files if they have been saved since.
+    pub(crate) fn reread(&self, kit: &Kit, code: Code) -> Result<Self, Error> {
+        for (lab, sources) in &self.version.sources {
+            if !sources.contains(&kit.source(code, lab)?) {
+                return Work::read(self.catalog, kit, &[code]);
+            }
+        }
+        Work::on(self.catalog, kit, self.version.clone())
+    }
+
+    fn on(catalog: &'a Catalog, kit: &Kit, version: Version) -> Result<Self, Error> {
+        let work = Work::new(catalog, version, saved_grades::read(kit)?);
         let shown: serde_json::Value = read_note(kit, SHOWN)?;
         // An older kit wrote a pair, which ends with the ID.
         let shown = shown.get(1).unwrap_or(&shown).as_str().and_then(|id| catalog.test(id));
