@@ -115,7 +115,7 @@ pub(super) fn client_remembers_leader(test: Graded) {
     });
 }
 
-/// A server that is not the leader rejects both writes and reads.
+/// A server that is not the leader rejects both writes and reads, without waiting for a timeout.
 pub(super) fn only_leader_answers(test: Graded) {
     test.with_service_script(3, None, |script| {
         let write = script.send(&put_of(0xc1, 1, "k", "a"));
@@ -123,6 +123,7 @@ pub(super) fn only_leader_answers(test: Graded) {
         let why = "S0 is not the leader";
         check_refused(script, "put", &write, why);
         check_refused(script, "get", &read, why);
+        script.check_refuses_at_once(&put_of(0xc3, 1, "k", "b"));
     });
 }
 

@@ -14,23 +14,20 @@ use labshard::{Action, Config, Content, ExecuteArgs, GroupId, InstallArgs, Outco
 
 /// Every group gets shards, and the shard counts differ by at most one.
 pub(super) fn divides_evenly(test: Graded) {
-    test.with_groups(Setup::PLAYED, |store| _ = divide_often(store));
+    test.with_groups(Setup::PLAYED, |store| _ = divide_often(store, |_, _| {}));
 }
 
 /// Rebalancing moves as few shards as possible.
 pub(super) fn moves_few(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
-        for (last, _, next) in divide_often(store) {
-            let Some(last) = last else { continue };
-            store.check_few_moves(last, next);
-        }
+        divide_often(store, |last, next| store.check_few_moves(last, next));
     });
 }
 
 /// The same arguments produce the same assignment, whichever calls came in between.
 pub(super) fn same_division_again(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
-        for (last, among, next) in divide_often(store) {
+        for (last, among, next) in divide_often(store, |_, _| {}) {
             let again = store.divide(last, &among);
             let last = last.map_or("None".into(), |last| format!("`{last}`"));
             store.expect(
@@ -45,15 +42,23 @@ pub(super) fn same_division_again(test: Graded) {
 
 /// Repeatedly rebalances the shards across random groups, and then creates a first configuration for a number of groups
 /// that rotates with the seed. Returns the arguments and the result of each call.
-fn divide_often(store: &ShardCluster) -> Vec<(Option<Config>, BTreeSet<GroupId>, Config)> {
+///
+/// `check` gets each change right after its call, because a report shows the last call.
+fn divide_often(
+    store: &ShardCluster,
+    check: impl Fn(Config, Config),
+) -> Vec<(Option<Config>, BTreeSet<GroupId>, Config)> {
     let draw = |pool: usize, count: usize| {
         let mut groups = Vec::from_iter(('N'..='Z').rev().take(pool).map(GroupId));
         store.random().shuffle(&mut groups);
         groups.into_iter().take(count).collect()
     };
     let mut calls = Vec::new();
-    let mut divide = |last, among: BTreeSet<GroupId>| {
+    let mut divide = |last: Option<Config>, among: BTreeSet<GroupId>| {
         let next = store.divide(last, &among);
+        if let Some(last) = last {
+            check(last, next);
+        }
         calls.push((last, among, next));
         next
     };
@@ -103,9 +108,11 @@ pub(super) fn answers_for_its_own(test: Graded) {
     });
 }
 
-/// An isolated leader fails pending requests. It keeps working if an entry commits just as its handler times out.
+/// A follower fails requests at once, and an isolated leader after a timeout. It keeps working if an entry commits just as
+/// its handler times out.
 pub(super) fn lone_leader_lets_go(test: Graded) {
     test.with_group_script(None, |script| {
+        script.check_refuses_at_once(&new_shard(1));
         let group = GroupScript::serving(script, &[1]);
         group.commit_at_timeout(&new_shard(3), &new_shard(4));
         group.raft.lose_requests();
@@ -320,7 +327,8 @@ pub(super) fn client_looks_again(test: Graded) {
 }
 
 /// A write is executed, but the reply is lost and the shard moves. The retry to the new group keeps its sequence
-/// number, and later writes to any shard have higher ones.
+/// number, and later writes to any shard have higher ones. On one seed in ten, the test also compares the IDs of
+/// thousands of clients.
 pub(super) fn number_goes_along(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.configure("1 XXXXXXXX");
@@ -335,6 +343,9 @@ pub(super) fn number_goes_along(test: Graded) {
         store.take_over();
         store.wait(write);
         store.append(&client, [0, 4, 1, 4]);
+        if cases::is_extreme(store.seed()) {
+            store.check_client_ids();
+        }
     });
 }
 

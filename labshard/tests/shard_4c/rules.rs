@@ -171,7 +171,7 @@ fn check_snapshot<'a>(
 }
 
 /// A snapshot keeps the configuration numbers of shards that have moved away. Requests that change nothing still lead
-/// to snapshots.
+/// to snapshots, and so do the entries that a follower applies.
 ///
 /// Frequent restarts do not make the log grow, and snapshots do not pile up while the log is reapplied.
 pub(super) fn numbers_after_restart(test: Graded) {
@@ -185,6 +185,7 @@ pub(super) fn numbers_after_restart(test: Graded) {
             "shard 1 moved away in config 2, S0 restarted from a snapshot, and a stale Install for config 1 arrived";
         group.check_not_here(1, rule::SHARDS_IN_SNAPSHOT, story);
         group.check_idle_requests(2, 1);
+        group.check_follower_compacts(|number, value| put_to(2, value, 0xc3, number));
         group.check_compaction(|number, value| put_to(2, value, 0xc2, number));
     });
 }

@@ -339,6 +339,7 @@ pub(super) fn retries_after_conflict(test: Graded) {
         let id =
             store.wait_attempt(&client, &call, |attempt| attempt.count_votes(&Vote::Stale) > STALE_VOTES_MAX);
         let seen = "the coordinator keeps sending Prepare for an attempt that it has aborted";
+        store.reject_request::<PrepareArgs>(rule::NEW_ATTEMPT_NUMBER, &client);
         store.expect_of(
             &[id],
             rule::NEW_ATTEMPT_NUMBER,

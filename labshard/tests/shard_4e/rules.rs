@@ -4,12 +4,14 @@
 
 use std::time::Duration;
 
-use harness::shard::{GroupScript, LONG_OUTAGE_MS, ShardCluster, append, append_to, attempt_of, expect, get};
+use harness::shard::{
+    Client, GroupScript, LONG_OUTAGE_MS, ShardCluster, append, append_to, attempt_of, expect, get,
+};
 use harness::{Graded, RequestCase, rule};
 use labrpc::{Effect, Leg};
 use labshard::transactions::Decision::{Abort, Commit};
 use labshard::transactions::{
-    DecideArgs, LockHolderArgs, PrepareArgs, ResolveArgs, Served, TransactionId, Vote,
+    DecideArgs, LOCK_TIMEOUT, LockHolderArgs, PrepareArgs, ResolveArgs, Served, TransactionId, Vote,
 };
 use labshard::{Action, ExecuteArgs};
 
@@ -197,6 +199,7 @@ pub(super) fn recovers_committed(test: Graded) {
 }
 
 /// A client does not abort an attempt that has only just got in its way, even if it has waited for another before.
+/// Nor does it forget how long it has waited for one holder when it meets another.
 pub(super) fn waits_before_recovery(test: Graded) {
     with_two_groups(test, |store| {
         store.configure(SPLIT);
@@ -207,6 +210,7 @@ pub(super) fn waits_before_recovery(test: Graded) {
             let has_waited = !store.attempt(holder).has_proposal_of(client.node);
             let seen = "a client tried to abort an attempt within 250 ms of meeting its lock.\nClients that do this keep \
                         aborting each other's transactions.";
+            store.reject_request::<DecideArgs>(rule::RECOVERY_WAITS, &client);
             store.expect_of(&[holder], rule::RECOVERY_WAITS, "no recovery for 500 ms", has_waited, seen);
         };
         let first = store.leave_in_doubt(&[1]);
@@ -223,7 +227,54 @@ pub(super) fn waits_before_recovery(test: Graded) {
         }
         store.heal();
         _ = store.wait(call);
+        check_timer_per_holder(store, &client);
     });
+}
+
+/// One key of a transaction stays locked by a crashed coordinator, while healthy attempts keep locking the other. Which of
+/// two holders a vote names depends on the server, so the order of the keys alternates with the seed.
+fn check_timer_per_holder(store: &mut ShardCluster, client: &Client) {
+    const ROUNDS_MAX: usize = 60;
+    /// A client may act on a vote only after its backoff, so it gets several chances.
+    const OVERDUE_VOTES: usize = 3;
+    let keys = ["a1", "b1"];
+    let [busy, abandoned] = if store.seed().is_multiple_of(2) { keys } else { [keys[1], keys[0]] };
+    let crashed = store.prepare_and_leave(vec![store.unique_append(abandoned)]);
+    // The lock must stay, or the client could take the other key too.
+    store.hold::<DecideArgs>(client);
+    let call = store.begin_transaction(client, keys.map(|key| store.unique_append(key)).into());
+    store.wait_attempt(client, &call, |attempt| attempt.count_votes(&Vote::Locked(crashed)) > 0);
+    let overdue_at = store.now() + 2 * LOCK_TIMEOUT;
+    let has_proposed = || store.attempt(crashed).has_proposal_of(client.node);
+    let meets = |holder| {
+        let before = store.conflicts_with(client, holder);
+        let has_met = || store.conflicts_with(client, holder) > before;
+        for _ in 0..100 {
+            if !has_met() && !has_proposed() {
+                store.sleep_ms(2);
+            }
+        }
+        has_met()
+    };
+    let mut overdue_votes = 0;
+    for _ in 0..ROUNDS_MAX {
+        if has_proposed() || overdue_votes > OVERDUE_VOTES {
+            break;
+        }
+        let healthy = store.prepare_and_leave(vec![store.unique_append(busy)]);
+        meets(healthy);
+        store.resolve(healthy, 1, store.decide(healthy, Abort));
+        overdue_votes += usize::from(meets(crashed) && store.now() > overdue_at);
+    }
+    let seen = format!(
+        "{crashed:?} has blocked C0 for over a second, but C0 has not tried to recover it.\n\
+         In between, other attempts blocked C0 on {busy:?}."
+    );
+    store.involve(rule::TIMER_PER_HOLDER, client);
+    let is_recovered = has_proposed() || overdue_votes <= OVERDUE_VOTES;
+    store.expect_of(&[crashed], rule::TIMER_PER_HOLDER, "a recovery after 500 ms", is_recovered, &seen);
+    store.heal();
+    _ = store.wait(call);
 }
 
 /// The reply names the holder of a key that is read or written, and nobody for a free key.

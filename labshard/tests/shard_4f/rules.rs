@@ -87,13 +87,20 @@ pub(super) fn decisions_move(test: Graded) {
     });
 }
 
-/// The state of transactions survives a restart from a snapshot, also while their shard is frozen.
+/// The state of transactions survives a restart from a snapshot, also while their shard is frozen. It does not outlive the
+/// shard's Delete.
 pub(super) fn restart_keeps_transactions(test: Graded) {
     test.with_participant_script(LIMIT, |script| {
-        check_snapshot(
-            GroupScript::for_snapshots(script, &[1]),
-            GroupScript::restart,
-            "S0 restarted from a snapshot",
+        let group = GroupScript::for_snapshots(script, &[1, 2]);
+        group.prepare(attempt_of(0xc7, 1), &[append("k2", "moved away")], &[]);
+        let mut group = check_snapshot(group, GroupScript::restart, "S0 restarted from a snapshot");
+        group.give_away(2, 4);
+        group.make_snapshot();
+        group.raft.expect(
+            rule::ATTEMPTS_DROPPED,
+            "a snapshot without the attempts of shard 2",
+            !String::from_utf8_lossy(&group.raft.disk_snapshot()).contains("moved away"),
+            "shard 2 is deleted, but S0's next snapshot still contains its prepared write \"moved away\"",
         );
     });
 }
@@ -106,7 +113,11 @@ pub(super) fn snapshot_replaces_state(test: Graded) {
     });
 }
 
-fn check_snapshot<'a>(mut group: GroupScript<'a>, recover: fn(&mut GroupScript<'a>), story: &str) {
+fn check_snapshot<'a>(
+    mut group: GroupScript<'a>,
+    recover: fn(&mut GroupScript<'a>),
+    story: &str,
+) -> GroupScript<'a> {
     decide(&group);
     prepare(&group);
     let is_frozen = group.raft.world().seed().is_multiple_of(3);
@@ -120,6 +131,7 @@ fn check_snapshot<'a>(mut group: GroupScript<'a>, recover: fn(&mut GroupScript<'
     }
     check_decided(&group, rule::TRANSACTIONS_IN_SNAPSHOT, story);
     check_prepared(&mut group, rule::TRANSACTIONS_IN_SNAPSHOT, story);
+    group
 }
 
 /// Leaves two attempts in doubt on shard 1.

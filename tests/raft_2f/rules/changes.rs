@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use harness::{Graded, NO_ENTRY, Script, append, command, entry_id, rule};
+use harness::{Graded, NO_ENTRY, Script, append, command, entry_id, node_of, rule};
 use labraft::{ApplyMsg, ChangeError, Configuration, Term};
+use labrpc::Stalls;
 
 use super::steps::{
     check_accepts, check_commits, check_configuration, check_needs, check_own_removal, check_refuses,
@@ -15,6 +16,9 @@ use super::steps::{
 pub(crate) fn change_takes_effect(test: Graded) {
     test.with_membership_script(5, 0..5, |script| {
         let own = lead_after(script, 0);
+        if script.world().seed() % 4 > 1 {
+            return remove_beside_commands(script);
+        }
         only_reply(script, &[1, 2, 4]);
         script.hold_replies(2);
         let four = Configuration::new(0..4);
@@ -61,6 +65,26 @@ pub(crate) fn change_takes_effect(test: Graded) {
             "no voter would remain",
         );
     });
+}
+
+/// Removes servers just after a command, while S0's threads stall. One that was about to replicate that command must not
+/// hand a server its own removal.
+fn remove_beside_commands(script: &mut Script) {
+    const STALLS: Stalls = Stalls { one_in: 3, span: Duration::from_millis(1)..Duration::from_millis(8) };
+    for removed in [4, 3, 2] {
+        script.hold_all_replies();
+        script.world().stall(node_of(0), Some(STALLS));
+        script.start_as_leader(&command("before the change"));
+        script.sleep(Duration::from_millis(1));
+        let entry = check_accepts(script, Configuration::new(0..removed));
+        script.world().stall(node_of(0), None);
+        script.sleep(Duration::from_millis(20));
+        script.release();
+        if sent_uncommitted(script, removed, entry).is_some() {
+            return check_own_removal(script, removed, entry);
+        }
+        check_commits(script, entry);
+    }
 }
 
 /// Only a leader changes the configuration, and only by one server.

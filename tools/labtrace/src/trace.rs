@@ -311,7 +311,9 @@ impl Writer {
             Some(group) => renamed(text, group.letter).into(),
             None => text.into(),
         };
-        self.trace.events.push(Event { at, node, text, deed });
+        let event = Event { at, node, text, deed };
+        self.trace.requests.note(&event);
+        self.trace.events.push(event);
         self.trace.sources.push(Source { serial: self.added(), line: None, is_output: false });
         place
     }

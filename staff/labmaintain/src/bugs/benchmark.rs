@@ -105,9 +105,14 @@ pub(super) fn publish(kit: &Kit, measurements: &[&Measurement]) -> Result<(), Er
         return Ok(());
     }
     let folder = kit.target().join(REPORTS);
-    for Measurement { id, report, .. } in measurements {
+    let mut figures = String::from("bug\tpatched line\tlines\tCPU seconds\tMB\n");
+    for Measurement { id, report, is_patched, usage, .. } in measurements {
         disk::write(&folder.join(format!("{id}.txt")), report)?;
+        let cost = usage
+            .map(|usage| format!("{:.1}\t{}", usage.cpu_time.as_secs_f64(), usage.peak_bytes / 1_000_000));
+        figures += &format!("{id}\t{is_patched}\t{}\t{}\n", report.lines().count(), cost.unwrap_or_default());
     }
+    disk::write(&folder.join("figures.tsv"), figures)?;
     put(format_args!("\n{}\n", table(measurements)));
     say(&format!("wrote the reports to {}", folder.display()));
     Ok(())

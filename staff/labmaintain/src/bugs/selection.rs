@@ -89,6 +89,25 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
+    /// Keeps only the bugs of these labs, unless none is named.
+    ///
+    /// # Errors
+    ///
+    /// If that leaves nothing.
+    pub(crate) fn keep_bugs_of(&mut self, catalog: &Catalog, labs: &[String]) -> Result<(), Error> {
+        if labs.is_empty() {
+            return Ok(());
+        }
+        self.subjects.retain(|subject| {
+            let Subject::Bug(bug) = subject else { return false };
+            catalog.stage(&bug.stage).is_some_and(|stage| labs.iter().any(|lab| lab == stage.lab()))
+        });
+        if self.subjects.is_empty() {
+            return Err(Error::Usage(format!("no selected bug belongs to lab {}", labs.join(" or "))));
+        }
+        Ok(())
+    }
+
     /// Selects subjects by ID or group, or all subjects if `names` is empty. A shard takes every Nth subject.
     ///
     /// # Errors

@@ -107,7 +107,7 @@ pub(crate) struct BugsArguments {
     /// The same as --shard 1/N.
     #[arg(long, value_name = "N", conflicts_with = "shard")]
     every: Option<NonZero<usize>>,
-    /// Grade only the `mutants` of these labs.
+    /// Grade only the bugs or the `mutants` of these labs.
     #[arg(long, value_name = "LAB,...", value_delimiter = ',', num_args = 1)]
     lab: Vec<String>,
     /// Only check that the patches apply. Nothing is compiled.
@@ -153,10 +153,8 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
         }
         return mutants::run(catalog, kit, &arguments.lab, shard);
     }
-    if !arguments.lab.is_empty() {
-        return Err(Error::Usage("--lab is only for `mutants`; name the bugs, or use --stage".into()));
-    }
-    let selection = Selection::new(catalog, kit, names, shard)?;
+    let mut selection = Selection::new(catalog, kit, names, shard)?;
+    selection.keep_bugs_of(catalog, &arguments.lab)?;
     match (export, import) {
         (Some(folder), _) => bugs::export(kit, &selection, folder).map(|()| true),
         (_, Some(folder)) => bugs::import(kit, &selection, folder).map(|()| true),

@@ -100,6 +100,9 @@ pub const OPERATION_WITHIN: Duration = Duration::from_secs(90);
 /// a few hundred milliseconds, and for a client that backs off for a few seconds before it finds the new leader.
 pub const LET_GO_WITHIN: Duration = Duration::from_secs(30);
 
+/// A server that is not the leader replies within this time, which is shorter than a handler's usual timeout.
+pub const REFUSAL_WITHIN: Duration = Duration::from_millis(200);
+
 /// The metric limited by [`BURST_WITHIN`]: the time until all servers have applied a burst of 150 commands, in
 /// seconds.
 pub const BURST_TIME: &str = "burst_s";

@@ -207,7 +207,8 @@ impl CallLog {
             let (at, node) = (self.context.world().now(), message.from.node);
             let who = match topic {
                 Topic::List(_) => CONFIG_NODE.into(),
-                _ => format!("{} -> {}", self.name(node), self.name(message.to)),
+                // The test sends its own requests from the configuration store's node.
+                _ => [node, message.to].map(|end| self.name(end).replace(CONFIG_NODE, "tester")).join(" -> "),
             };
             self.notes.borrow_mut().push(Note { at, node, topic, who, what: abbreviated(&what()).into() });
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use harness_core::limits::OPERATION_TIME;
+use harness_core::limits::{OPERATION_TIME, SHARD_CALL_WITHIN};
 use harness_core::{Violation, rule};
 use harness_kv::{History, Invocation, ServiceChecks};
 use labcheck::KvInput;
@@ -113,6 +113,25 @@ impl ShardCluster {
     pub fn restart_client(&self, client: &Client) -> Client {
         self.world.forget_crashes(client.node);
         Client { code: self.make(client.node, ClientHandle::make), ..client.clone() }
+    }
+
+    /// Has thousands of clients write once each, so that `sequence_numbers.rs` compares their IDs. The history omits them.
+    pub fn check_client_ids(&self) {
+        const NODES: usize = 20;
+        const CLIENTS_PER_NODE: usize = 100;
+        for _ in 0..NODES {
+            let Client { node, number, .. } = self.new_client();
+            let (store, groups) = self.addresses();
+            // A timeout only makes the sample smaller.
+            let _ = self.world.on_named(node, "caller", SHARD_CALL_WITHIN, move || {
+                for client in 0..CLIENTS_PER_NODE {
+                    ClientHandle::make(store.clone(), groups.clone())
+                        .put("ids0", &format!("{number}.{client}"));
+                }
+            });
+            // This stops any threads that the clients have spawned.
+            self.world.crash(node);
+        }
     }
 
     /// Starts `count` clients.

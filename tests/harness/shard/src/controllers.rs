@@ -65,7 +65,9 @@ impl ShardCluster {
     /// Calls `newest`.
     pub fn newest(&self, controller: &Controller) -> Option<Config> {
         let code = controller.code.clone();
-        self.wait(self.begin(controller.node, "newest()", rule::CONTROLLER_RETURNS, move || code.newest()))
+        let context = self.call_log.context.clone();
+        let call = move || context.call("newest", || code.newest());
+        self.wait(self.begin(controller.node, "newest()", rule::CONTROLLER_RETURNS, call))
     }
 
     /// Calls `change` and waits for it to return.

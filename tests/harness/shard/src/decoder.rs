@@ -4,10 +4,12 @@ use std::any::Any;
 
 use harness_kv::decoder::operation;
 use labshard::transactions::{
-    DecideArgs, Decision, LockHolderArgs, PrepareArgs, ResolveArgs, Served, TransactionId, Vote,
+    DecideArgs, Decision, LockHolderArgs, Operation, PrepareArgs, ResolveArgs, Served, TransactionId, Vote,
 };
-use labshard::{Content, DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, Outcome, WrongLeader, shard_of};
-use labtrace::requests::{Action, Reply, Request, ServiceMessage};
+use labshard::{
+    Content, DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, Outcome, Write, WrongLeader, shard_of,
+};
+use labtrace::requests::{self, Action, Attempt, Reply, Request, ServiceMessage};
 
 pub fn decode(body: &dyn Any) -> Option<ServiceMessage> {
     let own = request(body).map(ServiceMessage::Request).or_else(|| reply(body).map(ServiceMessage::Reply));
@@ -20,26 +22,63 @@ fn request(body: &dyn Any) -> Option<Request> {
         let write = if let labshard::Action::Write(write) = action { Some(write) } else { None };
         return Some(Request { shard: Some(shard_of(key)), ..operation(key, write, *client, *number) });
     }
-    let (shard, action) = body
-        .downcast_ref()
-        .map(|args: &FreezeArgs| (args.shard, Action::Freeze(args.number)))
-        .or(body
-            .downcast_ref()
-            .map(|args: &InstallArgs| (args.shard, Action::Install(args.number, args.content.0.clone()))))
-        .or(body.downcast_ref().map(|args: &DeleteArgs| (args.shard, Action::Delete(args.number))))
-        .or(body.downcast_ref().map(|args: &PrepareArgs| (args.shard, Action::Transaction)))
-        .or(body.downcast_ref().map(|args: &ResolveArgs| (args.shard, Action::Transaction)))
-        .or(body.downcast_ref().map(|args: &DecideArgs| (args.id.primary, Action::Transaction)))
-        .or(body.downcast_ref().map(|args: &LockHolderArgs| (shard_of(&args.key), Action::Get)))?;
+    if let Some(LockHolderArgs { key }) = body.downcast_ref() {
+        return Some(Request {
+            action: Action::LockHolder,
+            key: Some(key.clone()),
+            shard: Some(shard_of(key)),
+            session: None,
+        });
+    }
+    let (shard, action) = if let Some(FreezeArgs { shard, number }) = body.downcast_ref() {
+        (*shard, Action::Freeze(*number))
+    } else if let Some(InstallArgs { shard, number, content }) = body.downcast_ref() {
+        (*shard, Action::Install(*number, content.0.clone()))
+    } else if let Some(DeleteArgs { shard, number }) = body.downcast_ref() {
+        (*shard, Action::Delete(*number))
+    } else if let Some(PrepareArgs { id, shard, operations, one_phase }) = body.downcast_ref() {
+        let operations = operations.iter().map(|one| (one.key().into(), action_of(one))).collect();
+        (*shard, Action::Prepare { attempt: attempt_of(*id), operations, one_phase: *one_phase })
+    } else if let Some(ResolveArgs { id, shard, decision }) = body.downcast_ref() {
+        (*shard, Action::Resolve(attempt_of(*id), decision_of(*decision)))
+    } else {
+        let DecideArgs { id, proposal } = body.downcast_ref()?;
+        (id.primary, Action::Decide(attempt_of(*id), decision_of(*proposal)))
+    };
     Some(Request { action, key: None, shard: Some(shard), session: None })
+}
+
+fn action_of(operation: &Operation) -> Action {
+    match operation {
+        Operation::Get(_) => Action::Get,
+        Operation::Expect(_, value) => Action::Expect(value.clone()),
+        Operation::Write(_, Write::Put(value)) => Action::Put(value.clone()),
+        Operation::Write(_, Write::Append(value)) => Action::Append(value.clone()),
+    }
+}
+
+fn attempt_of(id: TransactionId) -> Attempt {
+    Attempt { client: id.client.0, number: id.number }
+}
+
+fn decision_of(decision: Decision) -> requests::Decision {
+    if decision == Decision::Commit { requests::Decision::Commit } else { requests::Decision::Abort }
 }
 
 fn reply(body: &dyn Any) -> Option<Reply> {
     fn of<T: 'static>(body: &dyn Any, decode: fn(&T) -> Reply) -> Option<Reply> {
         Some(body.downcast_ref::<Result<T, WrongLeader>>()?.as_ref().map_or(Reply::WrongLeader, decode))
     }
-    fn served<T>(reply: &Served<T>) -> Reply {
-        if matches!(reply, Served::NotHere) { Reply::NotHere } else { Reply::Ok }
+    fn served<T>(reply: &Served<T>, decode: fn(&T) -> Reply) -> Reply {
+        if let Served::Here(value) = reply { decode(value) } else { Reply::NotHere }
+    }
+    fn vote(vote: &Vote) -> Reply {
+        match vote {
+            Vote::Yes(values) => Reply::Yes(values.clone()),
+            Vote::No(_) => Reply::No,
+            Vote::Locked(holder) => Reply::Locked(attempt_of(*holder)),
+            Vote::Stale => Reply::Ok,
+        }
     }
     let outcome = |outcome: &Outcome| match outcome {
         Outcome::Executed(value) => Reply::Value(value.clone()),
@@ -49,8 +88,10 @@ fn reply(body: &dyn Any) -> Option<Reply> {
         .or(of(body, |data: &Option<Content>| {
             data.clone().map_or(Reply::Ok, |data| Reply::ShardData(data.0))
         }))
-        .or(of(body, served::<Vote>))
-        .or(of(body, served::<Decision>))
-        .or(of(body, served::<()>))
-        .or(of(body, |_: &Option<TransactionId>| Reply::Ok))
+        .or(of(body, |reply| served(reply, vote)))
+        .or(of(body, |reply| served(reply, |decision| Reply::Decided(decision_of(*decision)))))
+        .or(of(body, |reply| served(reply, |()| Reply::Ok)))
+        .or(of(body, |holder: &Option<TransactionId>| {
+            holder.map_or(Reply::Unlocked, |id| Reply::Locked(attempt_of(id)))
+        }))
 }

@@ -5,8 +5,8 @@ use std::ops::{Deref, DerefMut};
 use std::time::Duration;
 
 use harness_core::limits::{OPERATION_WITHIN, SCRIPT_POLL};
-use harness_core::node_of;
 use harness_core::rule::{self, Rule};
+use harness_core::{cases, node_of};
 use harness_kv::ServiceScript;
 use harness_raft::heartbeat;
 use labraft::{AppendEntriesArgs, InstallSnapshotArgs, PersistentState, Term};
@@ -176,6 +176,25 @@ impl GroupScript<'_> {
         for (key, value) in self.samples(shard) {
             let story = format!("{value:?} was written to {key:?}; {story}");
             self.check_key(key, &value, rule, &story);
+        }
+    }
+
+    /// Writes a dozen keys of a shard, or on one seed in ten, over a thousand. Returns them.
+    pub fn write_many_keys(&mut self, shard: ShardId) -> Vec<String> {
+        let count = if cases::is_extreme(self.raft.world().seed()) { cases::MANY + 100 } else { 12 };
+        let keys: Vec<String> = (1..=count).map(|number| format!("{number:04}-{shard}")).collect();
+        for key in &keys {
+            let put = ExecuteArgs { key: key.clone(), ..put_to(shard, "v", SAMPLER, self.next_number()) };
+            self.execute(&put);
+        }
+        keys
+    }
+
+    /// Checks the last of these keys, and a sample of the others. `story` describes the events since they were written.
+    pub fn check_many_keys(&mut self, keys: &[String], rule: Rule, story: &str) {
+        let story = format!("{} keys of a shard were written; {story}", keys.len());
+        for key in keys.iter().rev().step_by(keys.len().div_ceil(100)).chain(keys.first()) {
+            self.check_key(key.clone(), "v", rule, &story);
         }
     }
 

@@ -297,7 +297,14 @@ fn teacher<'a>(
     failed: &Test,
     rule: &str,
 ) -> Option<&'a Test> {
-    let stages = catalog.stages.iter().rev().filter(|stage| includes(failed.stage(), &stage.id));
+    // Every lab runs on Raft, but a test of lab 3 runs none of lab 4's services.
+    let runs_same_code =
+        |lab: &str| lab == failed.lab() || catalog.lab(lab).is_some_and(|lab| lab.builds_on.is_none());
+    let stages = catalog
+        .stages
+        .iter()
+        .rev()
+        .filter(|stage| includes(failed.stage(), &stage.id) && runs_same_code(stage.lab()));
     stages
         .flat_map(|stage| catalog.tests_of(&stage.id))
         .filter(|test| hints.rules_of(test).is_some_and(|rules| rules.iter().any(|id| id == rule)))
@@ -423,6 +430,18 @@ mod tests {
             let (subject, remark) = selected(name, &[("2a::counts_votes", race.clone())]);
             assert_eq!((subject.as_deref(), &*remark), (Some("a race"), OWN_RULE_PASSED));
         }
+    }
+
+    #[test]
+    fn a_failure_in_lab_4_gets_no_hints_from_lab_3() {
+        let catalog = Catalog::load().unwrap();
+        let failed = catalog.test("4c::controller_crashes").unwrap();
+        let lab_of =
+            |rule| teacher(&catalog, hints().unwrap(), &Statuses::default(), failed, rule).map(Test::lab);
+        assert_eq!(
+            ["SNAPSHOT_AT_LIMIT", "LEADER_REMEMBERED", "ONE_VOTE"].map(lab_of),
+            [Some("4"), None, Some("2")]
+        );
     }
 
     #[test]

@@ -1,19 +1,43 @@
 //! Records the requests of a trace, and looks them up by event.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Reply, Request, RequestId, Requests, SentRequest, ServiceMessage};
-use crate::event::Direction;
+use super::{OpenCall, Reply, Request, RequestId, Requests, SentRequest, ServiceMessage};
+use crate::event::{Direction, Event, EventKind};
+use crate::shorten::abridged;
 use crate::trace::{Trace, Writer};
 
 /// A client that has retried a request for this long is stuck.
 const STUCK_AFTER: Duration = Duration::from_secs(20);
 
+/// So is one whose call is still being rejected after this long. A transaction sends new requests for each attempt.
+const STARVED_AFTER: Duration = Duration::from_secs(10);
+
+impl Requests {
+    /// Follows the calls of clients.
+    pub(crate) fn note(&mut self, event: &Event) {
+        match event.deed {
+            EventKind::Called(_) => {
+                let text = event.text.to_string();
+                let since = event.at;
+                self.open_calls.insert(
+                    event.node,
+                    OpenCall { text, since, rejections: BTreeMap::new(), last_rejected: since },
+                );
+            }
+            EventKind::Returned { .. } | EventKind::Crashed => _ = self.open_calls.remove(&event.node),
+            _ => {}
+        }
+    }
+}
+
 impl Writer {
     /// Records the meaning of the message that the last event has sent.
     pub fn decoded(&mut self, decoded: ServiceMessage) {
         let serial = self.added() - 1;
-        let Trace { events, requests: Requests { list, ids, by_call, replies }, .. } = &mut self.trace;
+        let Trace { events, requests: Requests { list, ids, by_call, replies, open_calls }, .. } =
+            &mut self.trace;
         let Some((event, message)) = events.last().and_then(|event| Some((event, event.message()?))) else {
             return;
         };
@@ -40,6 +64,12 @@ impl Writer {
                     list[id].has_reply = true;
                     if reply.is_success() {
                         list[id].served_at.get_or_insert(event.at);
+                    }
+                    if let Some(call) = open_calls.get_mut(&list[id].client)
+                        && matches!(reply, Reply::NotHere | Reply::Locked(_))
+                    {
+                        *call.rejections.entry(event.text.clone()).or_default() += 1;
+                        call.last_rejected = event.at;
                     }
                     replies.insert(serial, reply);
                 }
@@ -84,9 +114,29 @@ impl Trace {
         })
     }
 
-    /// Describes the oldest request that a client is still retrying in vain at time `at`, and makes that client the
+    /// Describes the oldest call or request that a client is still retrying in vain at time `at`, and makes that client the
     /// subject of the report.
     pub fn involve_stuck_client(&mut self, at: Duration) -> Option<String> {
+        self.involve_starved_call(at).or_else(|| self.involve_unserved_request(at))
+    }
+
+    fn involve_starved_call(&mut self, at: Duration) -> Option<String> {
+        let is_starved = |call: &OpenCall| {
+            call.since + STARVED_AFTER <= call.last_rejected && at <= call.last_rejected + STUCK_AFTER / 4
+        };
+        let starved = self.requests.open_calls.iter().filter(|(_, call)| is_starved(call));
+        let (&client, call) = starved.min_by_key(|(_, call)| call.since)?;
+        let (reply, count) = call.rejections.iter().max_by_key(|(_, count)| **count)?;
+        self.involved.nodes = vec![client];
+        let name = &self.names[client];
+        Some(format!(
+            "{name} {} has not returned after {} s.\nIts most frequent rejection is {reply}, which {name} got {count} times.",
+            abridged(&call.text, 120),
+            (at - call.since).as_secs(),
+        ))
+    }
+
+    fn involve_unserved_request(&mut self, at: Duration) -> Option<String> {
         let SentRequest { text, client, first_sent, sends, .. } = self.requests.list.iter().find(|sent| {
             // A test may be dropping the other requests on purpose.
             sent.has_reply

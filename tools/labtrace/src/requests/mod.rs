@@ -20,8 +20,30 @@ pub enum Action {
     Freeze(u64),
     Install(u64, Bytes),
     Delete(u64),
-    /// Any step of two-phase commit.
-    Transaction,
+    /// A condition, which occurs only in a Prepare.
+    Expect(String),
+    Prepare {
+        attempt: Attempt,
+        /// Each with its key.
+        operations: Vec<(String, Action)>,
+        one_phase: bool,
+    },
+    Decide(Attempt, Decision),
+    Resolve(Attempt, Decision),
+    LockHolder,
+}
+
+/// An attempt to commit a transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Attempt {
+    pub client: u64,
+    pub number: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Decision {
+    Commit,
+    Abort,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,6 +61,14 @@ pub enum Reply {
     NotHere,
     Value(String),
     ShardData(Bytes),
+    /// The vote Yes, with the values of the gets.
+    Yes(Vec<String>),
+    No,
+    /// The vote Locked, or the holder that LockHolder has named.
+    Locked(Attempt),
+    /// LockHolder has named nobody.
+    Unlocked,
+    Decided(Decision),
     /// Any other success.
     Ok,
 }
@@ -65,6 +95,16 @@ pub(crate) struct SentRequest {
     served_at: Option<Duration>,
 }
 
+/// A client's call that has not returned.
+#[derive(Clone, Debug)]
+struct OpenCall {
+    text: String,
+    since: Duration,
+    /// How often it has met `NotHere` or a lock, by the text of the reply.
+    rejections: BTreeMap<Box<str>, usize>,
+    last_rejected: Duration,
+}
+
 /// All requests since the start of a run, even if their events have been dropped.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Requests {
@@ -73,6 +113,8 @@ pub(crate) struct Requests {
     by_call: BTreeMap<u64, RequestId>,
     /// By the serial number of the send event.
     replies: BTreeMap<usize, Reply>,
+    /// By node.
+    open_calls: BTreeMap<usize, OpenCall>,
 }
 
 impl Action {

@@ -327,7 +327,7 @@ fn after_obstacle<T>(
             .filter(|_| violation.rule == rule::WORK_IS_BOUNDED)
             .and_then(|trace| trace.involve_stuck_client(violation.at))
         {
-            violation.seen = format!("{stuck}\nThe run then exceeded its work budget.");
+            violation.seen = format!("{stuck}\nMeanwhile, {}", violation.seen);
             violation.expected = "the call returns".into();
             *violation.details = Details::default();
         }

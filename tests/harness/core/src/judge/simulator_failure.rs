@@ -33,12 +33,12 @@ pub(super) fn violation_of(failure: &Failure, node: Option<NodeId>) -> Violation
             }
             None => {
                 said = format!("panic: {message}\n{} panicked at {}", place.thread, place.line);
-                (rule::NO_PANIC, "the servers keep running")
+                (rule::NO_PANIC, "the thread keeps running")
             }
         },
         Cause::Deadlock { .. } | Cause::TimeLimit { .. } => (rule::CLUSTER_GOES_ON, "the test finishes"),
         Cause::Stuck { .. } => (rule::THREADS_GO_ON, "the test finishes"),
-        Cause::StackOverflow { .. } => (rule::NO_OVERFLOW, "the servers keep running"),
+        Cause::StackOverflow { .. } => (rule::NO_OVERFLOW, "the thread keeps running"),
         Cause::StepLimit { .. } => (rule::NO_POLLING, "the test finishes"),
         Cause::Polling { .. } => {
             (rule::NO_POLLING, "a loop that blocks; a sleep of zero, as until a past deadline, does not")

@@ -98,6 +98,8 @@ rules! {
         "a handler times out after a few hundred milliseconds, even if its server still considers itself leader",
         "handout 3A, waiting",
     ).about(SERVICE);
+    REFUSES_AT_ONCE = performance("a server that is not the leader replies WrongLeader at once", "handouts 3A, 4A")
+        .owned_by(&["3a::only_leader_answers", "4a::lone_leader_lets_go"]).about(SERVICE).shows_as(Symptom::Timeout);
     SNAPSHOT_AT_LIMIT =
         liveness("every server, leader or not, takes a snapshot when its log reaches the limit", "")
             .about(SERVICE).after(Input::AppliedEntry);

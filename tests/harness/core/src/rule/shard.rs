@@ -23,7 +23,8 @@ rules! {
     LIST_GROWS =
         safety("controllers only append whole lines to the configuration log", "handout 4A").about(CLIENT);
     FIRST_LINE_COUNTS =
-        safety("the first line with a given configuration number wins", "handout 4A").about(CLIENT);
+        safety("the first line with a given configuration number wins", "handout 4A").about(CLIENT)
+        .judging(&"newest");
     NO_NEEDLESS_CONFIG = performance("a no-op change adds no configuration", "contract of `change`")
         .owned_by(&["4b::moves_only_what_changes"]).about(CLIENT);
 

@@ -29,7 +29,7 @@ rules! {
         safety("a Yes vote locks every key of the attempt until it is resolved", "contract of `prepare`")
             .about(SERVICE);
     ONLY_KEYS_ARE_LOCKED = performance("only the keys of a Yes vote are locked", "contract of `Vote`")
-        .owned_by(&["4d::other_keys_stay_free"]).about(SERVICE);
+        .owned_by(&["4d::other_keys_stay_free"]).by_action().about(SERVICE);
     SAME_VOTE = contract("a duplicate Prepare gets the same Yes vote", "contract of `prepare`")
         .owned_by(&["4d::duplicate_prepare"]).about(SERVICE);
     WRITES_AT_COMMIT =
@@ -53,6 +53,8 @@ rules! {
     TRANSACTIONS_IN_SNAPSHOT =
         safety("a snapshot contains prepared attempts, resolved attempt numbers and decisions", "handout 4F")
             .about(SERVICE);
+    ATTEMPTS_DROPPED = performance("a group discards the prepared attempts of a deleted shard", "handout 4F")
+        .owned_by(&["4f::restart_keeps_transactions"]).about(SERVICE);
 
     // Coordinators.
     ALL_VOTE_YES =
@@ -74,5 +76,7 @@ rules! {
     ).about(CLIENT);
     RECOVERY_WAITS =
         performance("a client recovers an attempt only after `LOCK_TIMEOUT`", "contract of `LOCK_TIMEOUT`")
-            .owned_by(&["4e::waits_before_recovery"]).about(CLIENT);
+            .owned_by(&["4e::waits_before_recovery"]).by_action().about(CLIENT);
+    TIMER_PER_HOLDER = performance("a holder's timer keeps running while other attempts block the call", "handout 4E")
+        .owned_by(&["4e::waits_before_recovery"]).about(CLIENT).shows_as(Symptom::Timeout);
 }

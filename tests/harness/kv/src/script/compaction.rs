@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use harness_core::limits::POLL_INTERVAL;
 use harness_core::{node_of, rule};
+use harness_raft::{append, entry_id};
 use labkv::WrongLeader;
 use labrpc::{Request, WaitReason};
 
@@ -50,6 +51,27 @@ impl ServiceScript {
             );
         }
         gate.limit.set(None);
+    }
+
+    /// Checks that S0 also takes snapshots as a follower, where no handler waits for its entries. `put` is as below.
+    pub fn check_follower_compacts<T: Clone + 'static, R>(&mut self, put: impl Fn(u64, &str) -> R)
+    where
+        R: Request<Reply = Result<T, WrongLeader>> + Clone,
+    {
+        self.limit.set(Some(1_000_000));
+        self.restart_as_leader();
+        for number in 1..=RESTARTS {
+            self.ask(&put(number, &"x".repeat(650)));
+        }
+        self.limit.set(Some(1_000));
+        self.raft.restart();
+        let saved = self.raft.disk();
+        let index = saved.last_included.index + saved.log.len();
+        let last = entry_id(index, saved.log.last().map_or(saved.last_included.term, |entry| entry.term));
+        self.raft.append_entries(1, append(saved.current_term + 10, 1, last, &[], index));
+        self.check_log_is_short(&format!(
+            "it has applied {RESTARTS} writes as a follower.\nEvery server takes its own snapshots."
+        ));
     }
 
     /// Checks that the log stays short if S0 restarts often, and that snapshots do not pile up behind a slow save.

@@ -8,7 +8,9 @@ use std::fmt::Debug;
 use std::rc::Rc;
 use std::time::Duration;
 
-use harness_core::limits::{ANSWER_WITHIN, LET_GO_WITHIN, OPERATION_WITHIN, POLL_INTERVAL, SCRIPT_POLL};
+use harness_core::limits::{
+    ANSWER_WITHIN, LET_GO_WITHIN, OPERATION_WITHIN, POLL_INTERVAL, REFUSAL_WITHIN, SCRIPT_POLL,
+};
 use harness_core::{Context, Task, node_of, rule};
 use harness_raft::{Script, heartbeat, snapshot};
 use kv_adapter::{ClientHandle, start_service};
@@ -137,6 +139,21 @@ impl ServiceScript {
                 ),
             )
         })
+    }
+
+    /// Checks that S0, which is not the leader, replies to `args` without waiting for a timeout.
+    pub fn check_refuses_at_once<R: Request + Clone + Debug>(&self, args: &R) {
+        let sent = self.send(args);
+        self.raft.expect(
+            rule::REFUSES_AT_ONCE,
+            "S0 replies WrongLeader as soon as `start` has failed",
+            self.raft.wait_until(REFUSAL_WITHIN, SCRIPT_POLL, || sent.is_over()),
+            format_args!(
+                "S0 is not the leader, but has not replied to {} after {} ms",
+                sent.call,
+                REFUSAL_WITHIN.as_millis()
+            ),
+        );
     }
 
     /// The sequence number of the first write of the student's client; `None` if it sends none. The write goes to a

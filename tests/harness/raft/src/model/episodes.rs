@@ -167,3 +167,15 @@ pub(super) fn of_membership() -> Vec<Episode> {
         episode("installs a snapshot with a change", Snapshots, [&[], &after_change(snapshot), entries]),
     ]
 }
+
+/// The episodes of stage 2F in which the voters differ by more than one change.
+#[rustfmt::skip]
+pub(super) fn of_several_changes() -> Vec<Episode> {
+    const LOST: Option<(Fault, Leg)> = Some((Fault::Lose, Leg::Request));
+    const LEARNS: Step = Sleep(Duration::from_millis(150));
+    let three = [Configure(4, false), CatchUp, Configure(3, false), CatchUp, Lead(1), ROUND_TRIPS];
+    // Only the learners S3 and S4 get S0's entries. With S0, they are a majority once a later leader has added both.
+    let learners = [Link(1, LOST), Link(2, LOST), Lead(8), Change(4, true), LEARNS, Change(3, true), LEARNS];
+    let later = &[Elect(1), Append(1), COMMIT, Configure(3, true), COMMIT, Configure(4, true), Append(12), ENTRIES];
+    vec![episode("adds one of two learners", Scope::Logs, [&[&three[..], &learners].concat(), &[Change(3, true)], later])]
+}

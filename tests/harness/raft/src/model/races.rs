@@ -46,7 +46,8 @@ pub fn run_read_races(context: &Context) {
 
 /// Runs the races of stage 2F, with [`MODEL_SERVERS`] servers that all begin as voters.
 pub fn run_membership_races(context: &Context) {
-    Model::in_empty_world(context, Some(all_voters())).enumerate_races(1, &[episodes::of_membership()]);
+    Model::in_empty_world(context, Some(all_voters()))
+        .enumerate_races(1, &[episodes::of_membership(), episodes::of_several_changes()]);
 }
 
 impl Model {

@@ -111,6 +111,16 @@ impl Model for Groups {
         matches!(reply, Reply::NotHere | Reply::Holder(_) | Reply::Vote(Vote::Locked(_)))
     }
 
+    fn after_outdated(&self, request: &Request) -> Groups {
+        let mut after = self.clone();
+        match request {
+            Request::Execute(args) => _ = after.store.begin(args.client, args.number, &args.key),
+            Request::Prepare(args) => after.transactions.note_attempt(args.id),
+            _ => {}
+        }
+        after
+    }
+
     fn kind_of(request: &Request) -> &'static str {
         match request {
             Request::Execute(_) => "Execute",

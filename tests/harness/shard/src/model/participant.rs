@@ -41,6 +41,11 @@ impl Transactions {
         self.latest.get(&id.client).is_some_and(|&latest| latest > id.number)
     }
 
+    pub(super) fn note_attempt(&mut self, id: TransactionId) {
+        let latest = self.latest.entry(id.client).or_default();
+        *latest = id.number.max(*latest);
+    }
+
     pub(super) fn possible_holders(&self, shard: ShardId) -> Vec<TransactionId> {
         self.unresolved.keys().filter(|(on, _)| *on == shard).map(|&(_, id)| id).collect()
     }
@@ -93,7 +98,7 @@ impl Groups {
             votes.insert(0, Vote::Stale);
             return votes.into_iter().map(|vote| (Reply::Vote(vote), self.clone())).collect();
         }
-        self.transactions.latest.insert(id.client, id.number);
+        self.transactions.note_attempt(id);
         if let Some(earlier) = self.transactions.unresolved.get(&(args.shard, id)) {
             if matches!(earlier.vote, Vote::Yes(_)) {
                 let votes = [earlier.vote.clone(), Vote::Locked(id)];

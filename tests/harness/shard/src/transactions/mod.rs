@@ -25,6 +25,7 @@ use labshard::transactions::{
     DecideArgs, Decision, Operation, PrepareArgs, ResolveArgs, Served, TransactionId, Vote,
 };
 use labshard::{ClientId, ShardId, Write, WrongLeader, shard_of};
+use labtrace::requests::message_name;
 
 use self::attempts::Attempts;
 pub(crate) use self::attempts::TransactionRequest;
@@ -123,6 +124,25 @@ impl ShardCluster {
         self.last_attempt(client).expect("it has begun").id
     }
 
+    /// How often a client's attempts have got the vote that `holder` has locked a key.
+    pub fn conflicts_with(&self, client: &Client, holder: TransactionId) -> usize {
+        self.attempts().of(client.node).map(|attempt| attempt.count_votes(&Vote::Locked(holder))).sum()
+    }
+
+    /// Makes the report on a violation of `rule` show the code with which a client last sent this kind of request.
+    pub fn reject_request<R: Request>(&self, rule: rule::Rule, client: &Client) {
+        self.call_log.context.involve(rule, [client.node]);
+        self.call_log.context.reject_event(rule, |event| {
+            event.node == client.node.0 as usize
+                && event.message().is_some_and(|message| message.kind == message_name(R::KIND))
+        });
+    }
+
+    /// Makes the report on a violation of `rule` show what a client keeps doing.
+    pub fn involve(&self, rule: rule::Rule, client: &Client) {
+        self.call_log.context.involve(rule, [client.node]);
+    }
+
     /// Waits for a client's Resolves, which may follow the end of its call, and checks that none is missing.
     pub fn check_resolved(&self, client: &Client) {
         let missing = || self.attempts().unresolved(client.node);
@@ -161,8 +181,13 @@ impl ShardCluster {
 impl ShardCluster {
     /// Prepares appends to the keys of these shards, and leaves them in doubt. The first shard is the primary.
     pub fn leave_in_doubt(&self, shards: &[ShardId]) -> TransactionId {
-        let (operations, number) = (self.appends(shards), self.attempts().of(self.kit).count() as u64 + 1);
-        let id = TransactionId { client: ClientId(number), number, primary: shards[0] };
+        self.prepare_and_leave(self.appends(shards))
+    }
+
+    /// Like [`ShardCluster::leave_in_doubt`], for at most one operation on each shard.
+    pub fn prepare_and_leave(&self, operations: Vec<Operation>) -> TransactionId {
+        let number = self.attempts().of(self.kit).count() as u64 + 1;
+        let id = TransactionId { client: ClientId(number), number, primary: shard_of(operations[0].key()) };
         self.call_log.invoked(self.kit, &operations, None);
         for operation in operations {
             let args = PrepareArgs {

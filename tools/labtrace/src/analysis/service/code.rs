@@ -125,3 +125,10 @@ pub(super) fn operands(trace: &Trace, end: Position) -> Vec<&str> {
         .map(|(_, text)| &**text)
         .collect()
 }
+
+/// The last step up to `end` that has recorded this value.
+pub(super) fn last_with_value(trace: &Trace, end: Position, value: &str) -> Option<Position> {
+    let steps = &steps_of(trace, end.activation)[..=end.step];
+    let step = steps.iter().rposition(|step| step.values.iter().any(|(_, text)| **text == *value))?;
+    Some(Position { step, ..end })
+}

@@ -4,10 +4,11 @@ use super::copies::Difference;
 use super::lineage::{Effect, Link};
 use super::origin::{Fault, Observation};
 use super::replicas::Input;
+use super::transactions::WrongStep;
 use super::{Case, code, copies};
 use crate::analysis::calls::result_sender;
 use crate::requests::{Action, Reply, Request};
-use crate::variables::{Update, Write};
+use crate::variables::{Update, Write, abridged};
 
 /// The number of earlier deliveries that a life shows.
 const EARLIER_MAX: usize = 2;
@@ -28,8 +29,15 @@ impl<'a> Case<'a> {
         );
         self.life.request = trace.request_id(event);
         self.life.related.insert(event);
+        self.life.key = observed.request.key.as_deref().map(observed.watched_text);
         match fault {
             Fault::Delivery(link, write) => self.wrong_delivery(observed, &link, write),
+            Fault::Step(step) => self.wrong_step(step),
+            Fault::Copy(copy, differences, related) => {
+                self.life.related.extend(related);
+                self.wrong_copy(&copy, &differences);
+            }
+            Fault::Vote(value) => self.wrong_vote(observed, &value),
             Fault::Unlocated(link) => self.unlocated(observed, &link),
             Fault::EarlyReply(reply) => {
                 (self.life.request, self.life.abnormal) = (trace.request_id(reply), Some(reply));
@@ -45,6 +53,28 @@ impl<'a> Case<'a> {
         let sender = result_sender(trace, event);
         for evidence in &mut self.explanation.evidence {
             evidence.reply = evidence.reply.or(sender);
+        }
+    }
+
+    fn wrong_step(&mut self, WrongStep { link, write, remark, related }: WrongStep<'a>) {
+        let delivery = link.delivery;
+        self.life.request = delivery.request();
+        self.life.abnormal = Some(delivery.event);
+        self.life.related.extend(related);
+        match write {
+            Some(update) => self.show_write(self.ran_for(delivery) + &remark, update),
+            None => self.show_delivery(delivery, &remark),
+        }
+    }
+
+    /// Shows a Prepare, with the iteration in which it last had the wrong `value`.
+    fn wrong_vote(&mut self, observed: &Observation<'a>, value: &str) {
+        let Some(link) = observed.lineage.links.last() else { return };
+        self.life.abnormal = Some(link.delivery.event);
+        self.show_delivery(link.delivery, "");
+        if let Some(evidence) = self.explanation.evidence.last_mut() {
+            evidence.key =
+                evidence.end.and_then(|end| code::last_with_value(self.trace, end, &format!("{value:?}")));
         }
     }
 
@@ -129,7 +159,11 @@ impl<'a> Case<'a> {
         if link.source.is_some() {
             return self.wrong_copy(link, &[]);
         }
-        self.step_back(observed, link, &written);
+        if link.effect == Effect::Transaction {
+            self.name_wrong_value(observed, link);
+        } else {
+            self.step_back(observed, link, &written);
+        }
         let remark = match (link.effect, write) {
             (Effect::Duplicate, _) => ", a duplicate",
             (Effect::StaleStep, _) => ", which should have no effect",
@@ -144,6 +178,39 @@ impl<'a> Case<'a> {
         {
             Some(update) => self.show_write(self.ran_for(delivery) + remark, update),
             None => self.show_delivery(delivery, remark),
+        }
+        if delivery.event == observed.lineage.links[observed.lineage.links.len() - 1].delivery.event
+            && written.is_empty()
+        {
+            // A request that changed nothing may only have read what the last step left behind.
+            let step = observed.back_from(link).find(|other| other.effect == Effect::Step);
+            if let Some(step) =
+                step.filter(|step| link.effect == Effect::Unrelated && step.delivery.event != delivery.event)
+            {
+                self.life.related.insert(step.delivery.event);
+                self.show_delivery(step.delivery, ", the shard's last migration step");
+            }
+        }
+    }
+
+    /// Says what a step of a transaction should have left, and adds the last Prepare of its attempt.
+    fn name_wrong_value(&mut self, observed: &Observation<'a>, link: &Link<'a>) {
+        let attempt = |link: &Link<'_>| match self.replicas.request_of(link.delivery)?.action {
+            Action::Prepare { attempt, .. } | Action::Resolve(attempt, _) => Some(attempt),
+            _ => None,
+        };
+        let earlier = observed
+            .back_from(link)
+            .skip(1)
+            .filter(|other| attempt(other).is_some() && attempt(other) == attempt(link));
+        self.life.related.extend(earlier.take(EARLIER_MAX).map(|other| other.delivery.event));
+        if let Some((key, value)) = observed.request.key.as_ref().zip(link.value.as_ref()) {
+            self.explanation.anomaly = Some(format!(
+                "On {}, {key:?} went wrong at entry {}, after which it should be {}.",
+                self.name(link.delivery.event),
+                link.delivery.index,
+                abridged(&format!("{value:?}"), 48),
+            ));
         }
     }
 

@@ -27,6 +27,8 @@ pub(super) struct Life {
     pub(super) abnormal: Option<usize>,
     /// Further deliveries and replies, of any request.
     pub(super) related: BTreeSet<usize>,
+    /// The watched text of the key whose value is in question.
+    pub(super) key: Option<String>,
 }
 
 /// One send of the request, or a duplicate of it.
@@ -171,17 +173,27 @@ impl Life {
                 .flat_map(|(_, writes)| writes)
                 .map(|write| (&write.field, &write.key)),
         );
-        let involved =
-            |writes: &[Write]| writes.iter().position(|write| elements.contains(&(&write.field, &write.key)));
-        effects.sort_by_key(|(_, writes)| involved(writes).is_none());
-        effects.truncate(if matches!(input, Input::Entry(_)) { FIELDS_MAX } else { 0 });
-        let rows = effects.into_iter().flat_map(|(update, writes)| {
-            changes(trace, update, &[involved(writes).map_or(writes, |index| &writes[index..=index])])
-        });
-        (
-            Line { what, end: if is_idle { ": no effect".into() } else { String::new() }, ..line },
-            rows.collect(),
-        )
+        let is_of_key = |write: &Write| self.key.is_some() && write.key.as_deref() == self.key.as_deref();
+        let involved = |writes: &[Write]| {
+            let is_own = |write: &Write| elements.contains(&(&write.field, &write.key));
+            writes.iter().position(is_of_key).or_else(|| writes.iter().position(is_own))
+        };
+        effects.sort_by_key(|(_, writes)| (!writes.iter().any(is_of_key), involved(writes).is_none()));
+        let is_entry = matches!(input, Input::Entry(_));
+        let mut left_out: usize = effects.iter().map(|(_, writes)| writes.len()).sum();
+        let mut rows = Vec::new();
+        for (update, writes) in effects.into_iter().take(if is_entry { FIELDS_MAX } else { 0 }) {
+            let shown = involved(writes).map_or(writes, |index| &writes[index..=index]);
+            left_out -= shown.len();
+            rows.extend(changes(trace, update, &[shown]));
+        }
+        let end = match left_out {
+            _ if is_idle => ": no effect".into(),
+            1 if is_entry => " (1 write not shown)".into(),
+            2.. if is_entry => format!(" ({left_out} writes not shown)"),
+            _ => String::new(),
+        };
+        (Line { what, end, ..line }, rows)
     }
 }
 

@@ -5,17 +5,18 @@ use std::collections::BTreeMap;
 use std::iter;
 use std::rc::Rc;
 
+use super::participant::{Contradiction, Operations, Participant};
 use super::replicas::{Delivery, Input, Replicas};
-use crate::requests::{Action, Reply, Request};
+use crate::requests::{Action, Attempt, Decision, Reply, Request};
 
 /// What a delivery should do.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Effect {
-    /// It is a get, or concerns another shard.
+    /// It is a get, meets a lock, or concerns another shard.
     Unrelated,
     Write,
     Duplicate,
-    /// It is a write to a shard that is not served.
+    /// It is a write or a step of a transaction, for a shard that is not served.
     Rejected,
     Step,
     StaleStep,
@@ -39,6 +40,8 @@ pub(super) struct Link<'a> {
     pub(super) source: Option<&'a Delivery<'a>>,
     /// The key's value afterwards, if it is known and served.
     pub(super) value: Option<Rc<str>>,
+    /// What the reply for this entry has contradicted.
+    pub(super) contradiction: Option<Contradiction>,
 }
 
 #[derive(Default)]
@@ -51,6 +54,9 @@ pub(super) struct Lineage<'a> {
     configuration: u64,
     value: Option<Rc<str>>,
     sessions: BTreeMap<u64, u64>,
+    pub(super) participant: Participant<'a>,
+    /// Of the delivery that is being applied.
+    contradiction: Option<Contradiction>,
 }
 
 impl<'a> Lineage<'a> {
@@ -92,7 +98,7 @@ impl<'a> Lineage<'a> {
             lineage.has_gap |= delivery.input == Input::Entry(None);
             let (effect, mut source) = match (delivery.input, replicas.request_of(delivery)) {
                 (_, Some(request)) if request.shard == subject.shard => {
-                    (lineage.apply(request, subject), None)
+                    (lineage.apply(replicas, delivery, request, subject), None)
                 }
                 (Input::Entry(_), _) => (Effect::Unrelated, None),
                 _ => (Effect::Restore, Some(log[position - 1])),
@@ -100,7 +106,12 @@ impl<'a> Lineage<'a> {
             if Some(delivery.event) == install {
                 source = lineage.import(replicas, delivery, subject);
             }
-            lineage.links.push(Link { delivery, effect, source, value: lineage.value() });
+            // A primary shard may or may not have applied a write that it has decided.
+            let writer = subject.key.as_deref().and_then(|key| lineage.participant.holder(key, false, None));
+            let is_certain = writer.is_none_or(|writer| lineage.participant.decision(writer).is_none());
+            let value = lineage.value().filter(|_| is_certain);
+            let contradiction = lineage.contradiction.take();
+            lineage.links.push(Link { delivery, effect, source, value, contradiction });
         }
         lineage
     }
@@ -125,6 +136,7 @@ impl<'a> Lineage<'a> {
         else {
             self.value = data.is_empty().then(|| "".into());
             self.has_gap |= !data.is_empty();
+            self.participant = Participant::default();
             return None;
         };
         let source = Lineage::of(replicas, freeze, subject);
@@ -132,26 +144,39 @@ impl<'a> Lineage<'a> {
         self.links.retain(|link| matches!(link.effect, Effect::Step | Effect::StaleStep));
         self.links.extend(source.links);
         (self.value, self.sessions) = (source.value, source.sessions);
+        self.participant = source.participant;
         self.has_gap |= source.has_gap;
         Some(freeze)
     }
 
-    fn apply(&mut self, request: &Request, subject: &Request) -> Effect {
+    fn apply(
+        &mut self,
+        replicas: &Replicas<'a>,
+        delivery: &Delivery<'_>,
+        request: &'a Request,
+        subject: &Request,
+    ) -> Effect {
+        let reply = replicas.reply_for(delivery);
         let (is_new, status) = (self.is_new(request), self.status);
         (self.configuration, self.status) = match request.action {
             Action::Install(number, _) if is_new => (number, Status::Served),
             Action::Freeze(number) if is_new && status == Status::Served => (number, Status::Frozen),
             Action::Delete(number) if is_new => (number, Status::Absent),
             Action::Install(..) | Action::Freeze(_) | Action::Delete(_) => return Effect::StaleStep,
-            Action::Get => return Effect::Unrelated,
-            Action::Transaction => {
-                self.value = None;
-                return Effect::Transaction;
+            Action::Get | Action::LockHolder => {
+                if status == Status::Served {
+                    self.passes_locks(request, reply, delivery.event, subject);
+                }
+                return Effect::Unrelated;
             }
             _ if status != Status::Served => return Effect::Rejected,
-            // A transaction's lock may have rejected the write.
+            Action::Prepare { .. } | Action::Decide(..) | Action::Resolve(..) => {
+                self.take_part(replicas, delivery, &request.action, subject);
+                return Effect::Transaction;
+            }
             _ if self.value.is_none() => return Effect::Unrelated,
             _ if !is_new => return Effect::Duplicate,
+            _ if !self.passes_locks(request, reply, delivery.event, subject) => return Effect::Unrelated,
             _ => {
                 self.sessions.extend(request.session);
                 if request.key == subject.key {
@@ -161,6 +186,109 @@ impl<'a> Lineage<'a> {
             }
         };
         Effect::Step
+    }
+
+    /// True if no lock has kept a request for one key from being executed.
+    fn passes_locks(
+        &mut self,
+        request: &Request,
+        reply: Option<&Reply>,
+        event: usize,
+        subject: &Request,
+    ) -> bool {
+        let Some(key) = request.key.as_deref() else { return true };
+        let is_write = request.action.written().is_some();
+        match reply {
+            None => self.participant.holder(key, is_write, None).is_none(),
+            Some(Reply::NotHere) => {
+                self.contradiction = self.participant.leftover_lock(None, Some(key));
+                !self.participant.has_locks() && self.contradiction.is_none()
+            }
+            Some(Reply::Locked(holder)) => {
+                self.contradiction = self.participant.leftover_lock(Some(*holder), None);
+                false
+            }
+            Some(_) => {
+                self.overrule(key, is_write || request.action == Action::LockHolder, None, event, subject);
+                true
+            }
+        }
+    }
+
+    /// The shard has acted as if no lock forbade an access. That is right if it has resolved a decided attempt early.
+    fn overrule(
+        &mut self,
+        key: &str,
+        is_write: bool,
+        asking: Option<Attempt>,
+        event: usize,
+        subject: &Request,
+    ) {
+        let Some(holder) = self.participant.holder(key, is_write, asking) else { return };
+        match self.participant.decision(holder) {
+            Some(decision) => {
+                let operations = self.participant.release(holder, event);
+                self.finish(operations, decision, subject);
+            }
+            None => self.contradiction = Some(self.participant.ignored_lock(holder)),
+        }
+    }
+
+    /// Applies a step of two-phase commit to a shard that is served.
+    fn take_part(
+        &mut self,
+        replicas: &Replicas<'a>,
+        delivery: &Delivery<'_>,
+        action: &'a Action,
+        subject: &Request,
+    ) {
+        let reply = replicas.reply_for(delivery);
+        let event = delivery.event;
+        match action {
+            // Its duplicates follow a design of the student's own.
+            Action::Prepare { one_phase: true, .. } => self.value = None,
+            Action::Prepare { attempt, operations, .. } => {
+                let staleness = self.participant.staleness(*attempt);
+                let is_free = |(key, _): &(String, Action)| {
+                    self.participant.holder(key, true, Some(*attempt)).is_none()
+                };
+                let has_condition = operations.iter().any(|(_, action)| matches!(action, Action::Expect(_)));
+                let is_yes = match reply {
+                    Some(reply) => matches!(reply, Reply::Yes(_)),
+                    None => {
+                        staleness.is_none()
+                            && operations.iter().all(is_free)
+                            && (!has_condition || replicas.is_ever_accepted(delivery))
+                    }
+                };
+                if let Some(Reply::Locked(holder)) = reply {
+                    self.contradiction = self.participant.leftover_lock(Some(*holder), None);
+                }
+                if is_yes {
+                    for (key, action) in operations {
+                        self.overrule(key, action.written().is_some(), Some(*attempt), event, subject);
+                    }
+                    self.contradiction = staleness.or(self.contradiction);
+                }
+                self.participant.prepare(*attempt, operations, is_yes, event);
+            }
+            Action::Resolve(attempt, decision) => {
+                let operations = self.participant.resolve(*attempt, event);
+                self.finish(operations, *decision, subject);
+            }
+            Action::Decide(attempt, proposal) => {
+                self.contradiction = self.participant.decide(*attempt, *proposal, reply, event);
+            }
+            _ => {}
+        }
+    }
+
+    fn finish(&mut self, operations: &Operations, decision: Decision, subject: &Request) {
+        for (key, action) in operations {
+            if decision == Decision::Commit && subject.key.as_ref() == Some(key) {
+                self.value = self.value.take().map(|old| execute(action, old));
+            }
+        }
     }
 
     /// True for a write or a migration step that the state does not reflect yet.
@@ -189,7 +317,7 @@ impl<'a> Lineage<'a> {
     }
 }
 
-fn execute(action: &Action, old: Rc<str>) -> Rc<str> {
+pub(super) fn execute(action: &Action, old: Rc<str>) -> Rc<str> {
     match action {
         Action::Put(new) => new.as_str().into(),
         Action::Append(suffix) => [&old, suffix.as_str()].concat().into(),

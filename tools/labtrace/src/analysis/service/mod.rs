@@ -1,7 +1,7 @@
 //! Explains a failure above Raft by the request that went wrong, instead of the one that noticed.
 //!
-//! A check rejects a reply, a client's request, or a wait. `origin` follows a reply back through its `lineage` to the
-//! first abnormal event, `damage` and `stuck` choose the `code` for that, and `life` lists the events. Nothing here
+//! A check rejects a reply, a client's request, or a wait. `origin` and `transactions` follow a reply back through its
+//! `lineage` to the first abnormal event, `damage` and `stuck` choose the `code` for that, and `life` lists the events. Nothing here
 //! affects a verdict.
 
 mod code;
@@ -10,22 +10,25 @@ mod damage;
 mod life;
 mod lineage;
 mod origin;
+mod participant;
 mod replicas;
 mod stuck;
+mod transactions;
 
 use std::collections::BTreeSet;
 
 use self::life::Life;
-use self::origin::Observation;
+use self::origin::{Fault, Observation};
 use self::replicas::{Delivery, Input, Replicas};
 use super::calls::{end_of_handler, result_sender};
 use super::piece::Evidence;
-use super::positions::Position;
+use super::positions::{Position, step_before};
 use super::question::{Question, Symptom};
 use crate::event::EventKind;
 use crate::execution::Rejected;
 use crate::meaning::Subject;
 use crate::report::Section;
+use crate::requests::{Action, Reply};
 use crate::trace::Trace;
 use crate::variables::{Update, abridged};
 
@@ -34,7 +37,7 @@ use crate::variables::{Update, abridged};
 pub(super) struct Explanation {
     /// Most direct first.
     pub(super) evidence: Vec<Evidence>,
-    /// A sentence about a client that has broken its contract.
+    /// A sentence about what went wrong before the failure.
     pub(super) anomaly: Option<String>,
     pub(super) copy: Option<Section>,
     /// The life of the offending request, which replaces the other events.
@@ -143,43 +146,91 @@ impl<'a> Case<'a> {
         })
     }
 
-    /// The replies that the check has rejected, latest first.
-    fn rejected_replies(&self) -> Vec<usize> {
+    /// The events at which the operations that the check has rejected returned, latest first.
+    fn rejected_returns(&self) -> impl Iterator<Item = usize> {
         let trace = self.trace;
-        let is_rejected = |&event: &usize| match trace.events[event].deed {
+        (0..self.end).rev().filter(move |&event| match trace.events[event].deed {
             EventKind::Returned { operation } => {
                 trace.proof.contains(&operation) || trace.events[event].at == self.question.moment.at
             }
             _ => false,
-        };
-        let returns = (0..self.end).rev().filter(is_rejected);
-        let receipts = returns.filter_map(|event| self.last_receipt(trace.events[event].node, event));
+        })
+    }
+
+    /// The votes of a call's last attempt that carry values, if the call that `returned` is a transaction.
+    fn votes_behind(&self, returned: usize) -> Vec<usize> {
+        let trace = self.trace;
+        let client = trace.events[returned].node;
+        let own = (0..returned).rev().filter(|&event| trace.events[event].node == client);
+        let mut votes = Vec::new();
+        let mut last = None;
+        for event in own.take_while(|&event| !matches!(trace.events[event].deed, EventKind::Called { .. })) {
+            let reply = trace.send_event(event);
+            if let Some(Reply::Yes(_) | Reply::No) = trace.reply(reply)
+                && let Some(Action::Prepare { attempt, .. }) =
+                    trace.request_id(reply).map(|id| &trace.request(id).action)
+                && last.get_or_insert(*attempt) == attempt
+            {
+                votes.push(reply);
+            }
+        }
+        votes
+    }
+
+    /// The replies that the check has rejected, latest first.
+    fn rejected_replies(&self) -> Vec<usize> {
+        let trace = self.trace;
         let is_reply = |&event: &usize| trace.reply(event).is_some();
         // A script checks a reply after it has arrived, whereas a cluster's checks see it being sent.
         let last = self
             .last_moment()
             .find(is_reply)
             .or_else(|| (0..self.end).rfind(is_reply).filter(|_| self.question.is_scripted));
-        last.into_iter().chain(receipts.map(|receipt| trace.send_event(receipt))).collect()
+        let mut replies: Vec<usize> = last.into_iter().collect();
+        for returned in self.rejected_returns() {
+            let votes = self.votes_behind(returned);
+            let receipt =
+                self.last_receipt(trace.events[returned].node, returned).filter(|_| votes.is_empty());
+            replies.extend(votes.into_iter().chain(receipt.map(|receipt| trace.send_event(receipt))));
+        }
+        replies
+    }
+
+    /// The fault behind a reply, with the observation that has found it.
+    fn fault_behind(&self, reply: usize) -> Option<(Fault<'a>, Observation<'a>)> {
+        let observed = self.observe(reply)?;
+        let fault = observed.fault()?;
+        match observed.wrong_vote().filter(|_| !fault.is_origin()) {
+            Some((of_key, fault)) => Some((fault, of_key)),
+            None => Some((fault, observed)),
+        }
     }
 
     fn wrong_server(&mut self) {
-        /// The number of a witness's operations that are followed.
+        /// The number of a witness's replies that are followed.
         const REPLIES_MAX: usize = 4;
         let trace = self.trace;
         let mut replies = self.rejected_replies();
-        replies.truncate(REPLIES_MAX);
-        let faults = replies
-            .iter()
-            .filter_map(|&reply| self.observe(reply))
-            .filter_map(|observed| Some((observed.fault()?, observed)));
-        let is_sole = replies.len() == 1;
+        let transaction = self.rejected_returns().find(|&returned| !self.votes_behind(returned).is_empty());
+        replies.truncate(if transaction.is_some() { 2 * REPLIES_MAX } else { REPLIES_MAX });
+        let is_sole = replies.len() == 1 && transaction.is_none();
         // The writes of a witness are not wrong in themselves.
+        let faults = replies.iter().filter_map(|&reply| self.fault_behind(reply));
         let faults =
             faults.filter(|(fault, observed)| is_sole || fault.is_origin() || observed.returns_value());
-        match faults.min_by_key(|(fault, _)| !fault.is_origin()) {
-            Some((fault, observed)) => self.damage(&observed, fault),
-            None => {
+        match (faults.min_by_key(|(fault, _)| !fault.is_origin()), transaction) {
+            (Some((fault, observed)), _) if fault.is_origin() || transaction.is_none() => {
+                self.damage(&observed, fault)
+            }
+            // Nothing is wrong with the votes, which leaves the coordinator.
+            (_, Some(returned)) => {
+                self.explanation.suspects.extend(self.last_receipt(trace.events[returned].node, returned));
+                self.show(
+                    format!("with which {} finished its transaction", self.name(returned)),
+                    step_before(trace, returned),
+                );
+            }
+            _ => {
                 self.life.request = replies.last().and_then(|&reply| trace.request_id(reply));
                 self.life.related = BTreeSet::from_iter(replies);
             }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::copies::{Difference, differences};
 use super::lineage::{Effect, Lineage, Link};
 use super::replicas::{Input, Replicas};
+use super::transactions::WrongStep;
 use crate::requests::{Action, Reply, Request};
 use crate::variables::{Update, Write};
 
@@ -17,6 +18,11 @@ pub(super) enum Fault<'a> {
     Delivery(Link<'a>, Option<&'a Update>),
     /// The value has this write too often or too seldom, but no watched variable shows why.
     Unlocated(Link<'a>),
+    Step(WrongStep<'a>),
+    /// A snapshot or a migration lies between two deliveries, of which the second has contradicted the first.
+    Copy(Link<'a>, Vec<Difference<'a>>, [usize; 2]),
+    /// The state is right, but the observed vote has this wrong value.
+    Vote(String),
     /// The reply at this event acknowledges a request that its server had not applied.
     EarlyReply(usize),
     /// The observed reply does not follow from the state, or that state was stale.
@@ -29,7 +35,8 @@ pub(super) enum Fault<'a> {
 pub(super) struct Observation<'a> {
     pub(super) replicas: &'a Replicas<'a>,
     pub(super) event: usize,
-    pub(super) request: &'a Request,
+    /// For a Prepare, its `key` is the one that is being followed.
+    pub(super) request: Request,
     pub(super) reply: &'a Reply,
     pub(super) lineage: Lineage<'a>,
     pub(super) watched_text: fn(&str) -> String,
@@ -48,12 +55,23 @@ impl<'a> Observation<'a> {
         event: usize,
         watched_text: fn(&str) -> String,
     ) -> Option<Observation<'a>> {
+        Observation::of_key(replicas, event, None, watched_text)
+    }
+
+    pub(super) fn of_key(
+        replicas: &'a Replicas<'a>,
+        event: usize,
+        key: Option<&str>,
+        watched_text: fn(&str) -> String,
+    ) -> Option<Observation<'a>> {
         let trace = replicas.trace;
         // A scripted server has no log.
         trace.execution.nodes.get(&trace.events[event].node)?;
-        let (request, reply) = (trace.request(trace.request_id(event)?), trace.reply(event)?);
+        let mut request = trace.request(trace.request_id(event)?).clone();
+        request.key = key.map(str::to_owned).or(request.key);
+        let reply = trace.reply(event)?;
         let lineage =
-            Lineage::of(replicas, replicas.behind(event).or_else(|| replicas.before(event))?, request);
+            Lineage::of(replicas, replicas.behind(event).or_else(|| replicas.before(event))?, &request);
         Some(Observation { replicas, event, request, reply, lineage, watched_text })
     }
 
@@ -65,8 +83,12 @@ impl<'a> Observation<'a> {
         if self.is_early() {
             return Some(Fault::EarlyReply(self.event));
         }
+        if let Some(fault) = self.transaction_fault() {
+            return Some(fault);
+        }
         let is_direct = self.replicas.behind(self.event).is_none();
-        let is_wrongly_served = request.key.is_some() && reply.is_success() && !lineage.is_served();
+        let is_step = request.action.configuration().is_some() || request.action == Action::LockHolder;
+        let is_wrongly_served = !is_step && reply.is_success() && !lineage.is_served();
         let is_wrongly_rejected =
             **reply == Reply::NotHere && lineage.is_served() && !lineage.has_transactions();
         if is_wrongly_served || is_wrongly_rejected {
@@ -87,11 +109,15 @@ impl<'a> Observation<'a> {
                 .early_acknowledgement()
                 .or((is_direct && reply.is_success()).then_some(Fault::WrongReply)),
             _ => self
-                .agreement()
-                .and_then(|agreement| self.divergence(&agreement))
+                .wrong_value()
                 .or_else(|| self.wrong_step().map(|link| Fault::Delivery(link, None)))
                 .or(Some(if is_direct { Fault::WrongReply } else { Fault::Unmodelled })),
         }
+    }
+
+    /// The delivery since which the key's watched value has been wrong, if it is.
+    pub(super) fn wrong_value(&self) -> Option<Fault<'a>> {
+        self.divergence(&self.agreement().filter(|_| !self.lineage.has_gap)?)
     }
 
     pub(super) fn returns_value(&self) -> bool {
@@ -101,7 +127,7 @@ impl<'a> Observation<'a> {
     fn is_early(&self) -> bool {
         self.reply.is_success()
             && !self.lineage.has_gap
-            && self.lineage.is_new(self.request)
+            && self.lineage.is_new(&self.request)
             && self.replicas.behind(self.event).is_none()
     }
 

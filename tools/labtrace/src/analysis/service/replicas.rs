@@ -5,10 +5,10 @@ use std::iter;
 use std::time::Duration;
 
 use crate::analysis::focus::exchange;
-use crate::event::{EventKind, Index, Payload, Term};
+use crate::event::{Direction, EventKind, Index, Payload, Term};
 use crate::log_commands::Proposals;
 use crate::outline::Outline;
-use crate::requests::{Request, RequestId};
+use crate::requests::{Reply, Request, RequestId};
 use crate::trace::Trace;
 use crate::variables::{Field, Update, Write};
 
@@ -33,6 +33,8 @@ pub(super) struct Delivery<'a> {
     /// The term of that entry, if it is known. One node may act as several groups in turn, so the index is ambiguous.
     term: Option<Term>,
     pub(super) input: Input,
+    /// The event at which the request of an entry had arrived.
+    arrival: Option<usize>,
     /// The event of the previous delivery since the server started.
     previous: Option<usize>,
     /// The changes by any thread, until a later delivery changes something.
@@ -53,16 +55,55 @@ pub(super) struct Replicas<'a> {
     local: BTreeSet<&'a Field>,
     /// The fields that hold the index of the last entry.
     counters: BTreeSet<&'a Field>,
+    /// The replies except `WrongLeader`, by the arrival of their requests.
+    replies: BTreeMap<usize, &'a Reply>,
+    /// The Prepares that have got the vote Yes.
+    accepted: BTreeSet<RequestId>,
 }
 
 impl<'a> Replicas<'a> {
     pub(super) fn of(trace: &'a Trace) -> Replicas<'a> {
-        let (deliveries, local, counters) = Default::default();
-        let mut replicas = Replicas { trace, proposals: trace.proposals(), deliveries, local, counters };
+        let mut replicas = Replicas {
+            trace,
+            proposals: trace.proposals(),
+            deliveries: BTreeMap::new(),
+            local: BTreeSet::new(),
+            counters: BTreeSet::new(),
+            replies: BTreeMap::new(),
+            accepted: BTreeSet::new(),
+        };
+        replicas.find_replies();
         replicas.find_deliveries();
         (1..=trace.servers).for_each(|node| replicas.assign_updates(node));
         replicas.classify_fields();
         replicas
+    }
+
+    fn find_replies(&mut self) {
+        let trace = self.trace;
+        for event in 0..trace.events.len() {
+            let Some(reply) = trace.reply(event).filter(|reply| **reply != Reply::WrongLeader) else {
+                continue;
+            };
+            if let Some(Direction::Reply { to: Some(arrival) }) =
+                trace.events[event].message().map(|message| message.way)
+            {
+                self.replies.insert(arrival, reply);
+            }
+            if matches!(reply, Reply::Yes(_)) {
+                self.accepted.extend(trace.request_id(event));
+            }
+        }
+    }
+
+    /// The reply that the leader gave for a delivery's entry, unless it gave up before.
+    pub(super) fn reply_for(&self, delivery: &Delivery<'_>) -> Option<&'a Reply> {
+        self.replies.get(&delivery.arrival?).copied()
+    }
+
+    /// True if any copy of a delivery's Prepare has got the vote Yes.
+    pub(super) fn is_ever_accepted(&self, delivery: &Delivery<'_>) -> bool {
+        delivery.request().is_some_and(|id| self.accepted.contains(&id))
     }
 
     fn find_deliveries(&mut self) {
@@ -72,10 +113,11 @@ impl<'a> Replicas<'a> {
             trace.events.iter().enumerate().filter(|(_, event)| trace.is_server(event.node))
         {
             let node = recorded.node;
+            let mut arrival = None;
             let (index, input) = match &recorded.deed {
                 EventKind::Applied { index, command } => {
-                    let arrival = self.proposals.by_command.get(command);
-                    (*index, Input::Entry(arrival.and_then(|&arrival| trace.request_id(arrival))))
+                    arrival = self.proposals.by_command.get(command).copied();
+                    (*index, Input::Entry(arrival.and_then(|arrival| trace.request_id(arrival))))
                 }
                 EventKind::AppliedSnapshot(last) => {
                     terms.insert((node, last.index), last.term);
@@ -96,7 +138,17 @@ impl<'a> Replicas<'a> {
             let previous = last.insert(node, event).filter(|_| input != Input::Start);
             self.deliveries.insert(
                 event,
-                Delivery { event, node, index, term, input, previous, updates: Vec::new(), is_exact: true },
+                Delivery {
+                    event,
+                    node,
+                    index,
+                    term,
+                    input,
+                    arrival,
+                    previous,
+                    updates: Vec::new(),
+                    is_exact: true,
+                },
             );
         }
     }

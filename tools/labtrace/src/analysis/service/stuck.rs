@@ -61,6 +61,9 @@ impl Case<'_> {
             self.concurrent_operations(node, stuck, other);
             return Some(());
         }
+        if is_client && self.blame_lock(node, recent[recent.len() - 1]) {
+            return Some(());
+        }
         match waiting {
             Some(Obstacle::Pending(wait))
                 if replies.first().is_none_or(|&reply| reply < send) && handler.is_some() =>
@@ -107,6 +110,21 @@ impl Case<'_> {
                 self.show(format!("with which {name} sent {}", text(id)), code::sending(trace, send));
             }
         }
+    }
+
+    /// Returns true if the last lock that `client` has met since an event should not exist.
+    fn blame_lock(&mut self, client: usize, since: usize) -> bool {
+        let trace = self.trace;
+        let receipts = (since..self.end).rev().filter(|&event| trace.events[event].node == client);
+        let locked = receipts
+            .map(|event| trace.send_event(event))
+            .find(|&reply| matches!(trace.reply(reply), Some(Reply::Locked(_))));
+        let Some(observed) =
+            locked.and_then(|reply| self.observe(reply)).filter(|observed| !observed.lineage.has_gap)
+        else {
+            return false;
+        };
+        observed.transaction_fault().map(|fault| self.damage(&observed, fault)).is_some()
     }
 
     /// Returns true if a server accounts for these rejections, so that the client is right to retry.

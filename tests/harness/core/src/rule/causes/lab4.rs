@@ -9,6 +9,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         SAME_DIVISION: "the result depends on a hash table's iteration order";
         ANSWERS_FOR_ITS_OWN: "replies are matched by index instead of by tag, or tags repeat after a restart";
         HANDLER_LETS_GO: "`apply_all` blocks while it sends a reply to a handler that has timed out";
+        REFUSES_AT_ONCE: "`submit` waits for a reply although `start` has failed";
         ONE_OWNER: "a new group serves shards before they are installed";
         EXECUTED_ONCE, READS_WHAT_WAS_WRITTEN, WRITES_STAY:
             "only appends are deduplicated, but a late duplicate of a put overwrites later writes";
@@ -66,7 +67,10 @@ pub(super) const CAUSES: &[Cause] = causes! {
         CONTROLLER_RETURNS: "the retry loop never checks whether the configuration is done";
         CONTROLLER_RETURNS:
             "the controller uses the last `done` instead of the highest, or checks only for an equal configuration number";
+        CONTROLLER_RETURNS:
+            "`change` starts over although its own configuration is done, because a newer one has other groups";
         SNAPSHOT_AT_LIMIT: "`apply_all` does not call `make_snapshot_if_due`";
+        SNAPSHOT_AT_LIMIT: "only the leader takes snapshots, or only a server with a waiting handler";
         SNAPSHOT_AT_LIMIT: "`apply_all` checks the log size only after a request that changed the state";
         SHARDS_IN_SNAPSHOT: "the snapshot and its index are not read together, so a write is lost or applied twice";
         SHARDS_IN_SNAPSHOT: "an installed snapshot is merged into the state instead of replacing it";
@@ -119,6 +123,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
             "the client never recovers, restarts its timer on every retry, or recovers an attempt on only one shard";
         RECOVERY_WAITS:
             "the client recovers immediately, or uses one timer for all holders; the test allows half of `LOCK_TIMEOUT`";
+        TIMER_PER_HOLDER, WORK_IS_BOUNDED: "the client remembers only the last holder, so other attempts keep resetting its timer";
         LOCK_HOLDER_IS_NAMED: "`lock_holder` overlooks keys that are only read, or looks in the wrong shard";
     }
     "4f" {

@@ -50,6 +50,11 @@ pub trait Model: Clone + Default + PartialEq + 'static {
         false
     }
 
+    /// The state after `request` has got such a reply. It differs only in what it knows about the sender.
+    fn after_outdated(&self, _request: &Self::Request) -> Self {
+        self.clone()
+    }
+
     /// For coverage: the kind of `request`.
     fn kind_of(request: &Self::Request) -> &'static str;
 

@@ -33,6 +33,7 @@ impl<M: Model> Oracle<M> {
     }
 
     /// Keeps the states that explain `reply`. If there is none, changes nothing and returns the replies that are allowed.
+    /// A reply that may be outdated rules out no state.
     pub(super) fn judge(
         &mut self,
         group: Group,
@@ -41,17 +42,26 @@ impl<M: Model> Oracle<M> {
     ) -> Result<(), Vec<M::Reply>> {
         let mut states = Vec::new();
         let mut others = Vec::new();
+        let mut unexplained = Vec::new();
         for state in &self.states {
+            let mut explains = false;
             for (allowed, after) in state.outcomes(group, request) {
                 if allowed == *reply {
+                    explains = true;
                     push_new(&mut states, after);
                 } else {
                     push_new(&mut others, allowed);
                 }
             }
+            if !explains && M::may_be_outdated(reply) {
+                unexplained.push(state.after_outdated(request));
+            }
         }
         if states.is_empty() {
             return Err(others);
+        }
+        for state in unexplained {
+            push_new(&mut states, state);
         }
         self.states = states;
         if !M::may_be_outdated(reply) {
