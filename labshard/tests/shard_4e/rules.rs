@@ -206,8 +206,7 @@ pub(super) fn waits_before_recovery(test: Graded) {
         let client = store.new_client();
         let meet = |store: &ShardCluster, call: &_, holder| {
             store.wait_attempt(&client, call, |attempt| attempt.count_votes(&Vote::Locked(holder)) > 0);
-            store.sleep_ms(250);
-            let has_waited = !store.attempt(holder).has_proposal_of(client.node);
+            let has_waited = !store.recovers_within(&client, holder, Duration::from_millis(250));
             let seen = "a client tried to abort an attempt within 250 ms of meeting its lock.\nClients that do this keep \
                         aborting each other's transactions.";
             store.reject_request::<DecideArgs>(rule::RECOVERY_WAITS, &client);

@@ -55,7 +55,7 @@ pub(super) fn choose(
 }
 
 /// Adds the stall behind some `evidence`, merges the pieces of one call, and keeps what a report has room for.
-fn complete(trace: &Trace, question: Question<'_>, evidence: Vec<Evidence>) -> Vec<Evidence> {
+pub(super) fn complete(trace: &Trace, question: Question<'_>, evidence: Vec<Evidence>) -> Vec<Evidence> {
     let stall =
         evidence.iter().filter(|_| question.is_action).find_map(|one| race(trace, question, one.end?));
     let mut calls: Vec<Evidence> = Vec::new();

@@ -155,9 +155,12 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
             |wait| vec![wait],
         )
     };
-    let evidence = evidence::choose(trace, question, nodes[0], || {
-        service.map_or_else(direct, |service| service.evidence)
-    });
+    let evidence = match service {
+        Some(service) if service.blames_a_vote => evidence::complete(trace, question, service.evidence),
+        _ => evidence::choose(trace, question, nodes[0], || {
+            service.map_or_else(direct, |service| service.evidence)
+        }),
+    };
     let tables = [
         stuck.map(|stuck| stuck.section),
         copy,

@@ -129,6 +129,12 @@ impl ShardCluster {
         self.attempts().of(client.node).map(|attempt| attempt.count_votes(&Vote::Locked(holder))).sum()
     }
 
+    /// Waits at most `limit` for a client to propose a decision for `holder`.
+    pub fn recovers_within(&self, client: &Client, holder: TransactionId, limit: Duration) -> bool {
+        let has_proposed = || self.attempt(holder).has_proposal_of(client.node);
+        self.call_log.context.wait_until(limit, Duration::from_millis(1), has_proposed)
+    }
+
     /// Makes the report on a violation of `rule` show the code with which a client last sent this kind of request.
     pub fn reject_request<R: Request>(&self, rule: rule::Rule, client: &Client) {
         self.call_log.context.involve(rule, [client.node]);

@@ -7,6 +7,7 @@ use super::replicas::Input;
 use super::transactions::WrongStep;
 use super::{Case, code, copies};
 use crate::analysis::calls::result_sender;
+use crate::analysis::piece::Evidence;
 use crate::requests::{Action, Reply, Request};
 use crate::variables::{Update, Write, abridged};
 
@@ -29,7 +30,6 @@ impl<'a> Case<'a> {
         );
         self.life.request = trace.request_id(event);
         self.life.related.insert(event);
-        self.life.key = observed.request.key.as_deref().map(observed.watched_text);
         match fault {
             Fault::Delivery(link, write) => self.wrong_delivery(observed, &link, write),
             Fault::Step(step) => self.wrong_step(step),
@@ -193,17 +193,19 @@ impl<'a> Case<'a> {
         }
     }
 
-    /// Says what a step of a transaction should have left, and adds the last Prepare of its attempt.
+    /// Says what a step of a transaction should have left, and adds the first Prepare of its attempt.
     fn name_wrong_value(&mut self, observed: &Observation<'a>, link: &Link<'a>) {
         let attempt = |link: &Link<'_>| match self.replicas.request_of(link.delivery)?.action {
             Action::Prepare { attempt, .. } | Action::Resolve(attempt, _) => Some(attempt),
             _ => None,
         };
-        let earlier = observed
-            .back_from(link)
-            .skip(1)
-            .filter(|other| attempt(other).is_some() && attempt(other) == attempt(link));
-        self.life.related.extend(earlier.take(EARLIER_MAX).map(|other| other.delivery.event));
+        let shard = |link: &Link<'_>| self.replicas.request_of(link.delivery)?.shard;
+        let is_own = |other: &&Link<'_>| {
+            attempt(other).is_some() && attempt(other) == attempt(link) && shard(other) == shard(link)
+        };
+        let first = observed.back_from(link).skip(1).filter(is_own).last();
+        self.life.related.extend(first.map(|other| other.delivery.event));
+        self.life.key = observed.request.key.as_deref().map(observed.watched_text);
         if let Some((key, value)) = observed.request.key.as_ref().zip(link.value.as_ref()) {
             self.explanation.anomaly = Some(format!(
                 "On {}, {key:?} went wrong at entry {}, after which it should be {}.",
@@ -231,7 +233,8 @@ impl<'a> Case<'a> {
             let is_snapshot = copy.effect == Effect::Restore;
             let what = if is_snapshot { "took its snapshot" } else { "handed over the shard" };
             let title = format!("with which {} {what}, at entry {}", self.name(source.event), source.index);
-            self.show(title, code::encoding(replicas, source, is_snapshot));
+            let end = code::encoding(replicas, source, is_snapshot);
+            self.explanation.evidence.extend(end.map(|end| Evidence::at(title, end)));
         }
     }
 

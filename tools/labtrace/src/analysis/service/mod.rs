@@ -21,8 +21,8 @@ use self::life::Life;
 use self::origin::{Fault, Observation};
 use self::replicas::{Delivery, Input, Replicas};
 use super::calls::{end_of_handler, result_sender};
-use super::piece::Evidence;
-use super::positions::{Position, step_before};
+use super::piece::{Evidence, method_call};
+use super::positions::Position;
 use super::question::{Question, Symptom};
 use crate::event::EventKind;
 use crate::execution::Rejected;
@@ -39,6 +39,8 @@ pub(super) struct Explanation {
     pub(super) evidence: Vec<Evidence>,
     /// A sentence about what went wrong before the failure.
     pub(super) anomaly: Option<String>,
+    /// True if a transaction's result follows from what a server did, so that the client's call is not at fault.
+    pub(super) blames_a_vote: bool,
     pub(super) copy: Option<Section>,
     /// The life of the offending request, which replaces the other events.
     pub(super) life: Option<Section>,
@@ -72,7 +74,9 @@ pub(super) fn explain(trace: &Trace, question: Question<'_>, node: usize) -> Opt
         _ if question.line.is_some() || !(question.is_action || question.moment.node.is_some()) => {
             return None;
         }
-        _ if question.subjects == [Subject::Client] => case.wrong_client(),
+        _ if question.subjects == [Subject::Client] && case.rejected_transaction().is_none() => {
+            case.wrong_client()
+        }
         _ => case.wrong_server(),
     }
     let Case { life, mut explanation, .. } = case;
@@ -177,6 +181,11 @@ impl<'a> Case<'a> {
         votes
     }
 
+    /// The event at which a transaction that the check has rejected returned.
+    fn rejected_transaction(&self) -> Option<usize> {
+        self.rejected_returns().find(|&returned| !self.votes_behind(returned).is_empty())
+    }
+
     /// The replies that the check has rejected, latest first.
     fn rejected_replies(&self) -> Vec<usize> {
         let trace = self.trace;
@@ -211,7 +220,7 @@ impl<'a> Case<'a> {
         const REPLIES_MAX: usize = 4;
         let trace = self.trace;
         let mut replies = self.rejected_replies();
-        let transaction = self.rejected_returns().find(|&returned| !self.votes_behind(returned).is_empty());
+        let transaction = self.rejected_transaction();
         replies.truncate(if transaction.is_some() { 2 * REPLIES_MAX } else { REPLIES_MAX });
         let is_sole = replies.len() == 1 && transaction.is_none();
         // The writes of a witness are not wrong in themselves.
@@ -220,15 +229,16 @@ impl<'a> Case<'a> {
             faults.filter(|(fault, observed)| is_sole || fault.is_origin() || observed.returns_value());
         match (faults.min_by_key(|(fault, _)| !fault.is_origin()), transaction) {
             (Some((fault, observed)), _) if fault.is_origin() || transaction.is_none() => {
+                self.explanation.blames_a_vote = transaction.is_some();
                 self.damage(&observed, fault)
             }
             // Nothing is wrong with the votes, which leaves the coordinator.
             (_, Some(returned)) => {
                 self.explanation.suspects.extend(self.last_receipt(trace.events[returned].node, returned));
-                self.show(
-                    format!("with which {} finished its transaction", self.name(returned)),
-                    step_before(trace, returned),
-                );
+                let event = &trace.events[returned];
+                let mut calls = trace.execution.calls.iter();
+                let call = calls.rfind(|call| call.node == event.node && call.returned_at == event.at);
+                self.explanation.evidence.extend(call.and_then(|call| method_call(trace, call)));
             }
             _ => {
                 self.life.request = replies.last().and_then(|&reply| trace.request_id(reply));
