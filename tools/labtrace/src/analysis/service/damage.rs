@@ -234,7 +234,9 @@ impl<'a> Case<'a> {
             let what = if is_snapshot { "took its snapshot" } else { "handed over the shard" };
             let title = format!("with which {} {what}, at entry {}", self.name(source.event), source.index);
             let end = code::encoding(replicas, source, is_snapshot);
-            self.explanation.evidence.extend(end.map(|end| Evidence::at(title, end)));
+            // A Freeze ends in the code that packs the shard, but a snapshot ends in Raft.
+            let outline = if is_snapshot { Evidence::up_to } else { Evidence::at };
+            self.explanation.evidence.extend(end.map(|end| outline(title, end)));
         }
     }
 
