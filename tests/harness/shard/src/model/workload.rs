@@ -2,7 +2,7 @@
 
 use harness_kv::model::{FIRST_GROUP, Group, SequentialClient, Workload, draw_write};
 use labrpc::Stream;
-use labshard::transactions::{LockHolderArgs, Operation};
+use labshard::transactions::{Decision, LockHolderArgs, Operation, ResolveArgs, TransactionId};
 use labshard::{Action, ClientId, ExecuteArgs, ShardId, Write};
 
 use super::contract::Groups;
@@ -244,6 +244,13 @@ impl Workload<Groups> for ShardWorkload {
         let shard = INSTALLED.into_iter().find(|&shard| self.controller.serves(group, shard))?;
         self.fillers += 1;
         Some(Request::Execute(put_to(shard, value, FILLER, self.fillers)))
+    }
+
+    /// A coordinator follows every vote with a Resolve, even on a group that serves no shard.
+    fn catch_up(&mut self, group: Group, request: &Request) -> Option<Request> {
+        let Request::Prepare(prepare) = request else { return self.filler(group, "") };
+        let id = TransactionId { client: ClientId(FILLER), ..prepare.id };
+        Some(Request::Resolve(ResolveArgs { id, shard: prepare.shard, decision: Decision::Abort }))
     }
 
     fn filler_get(&mut self, group: Group, prefix: &str) -> Option<Request> {

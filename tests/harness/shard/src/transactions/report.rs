@@ -256,7 +256,7 @@ impl CallLog {
         if attempt.requests.iter().all(|request| !matches!(request.phase, Phase::Decide(_)))
             && attempts.decisions == Decisions::Recorded
         {
-            text += " No client has sent Decide for it.";
+            text += &format!(" No client has sent Decide to its primary, shard {}.", id.primary);
         }
         let node = attempt.coordinator.node;
         if !world.is_up(node) || world.incarnation(node) != attempt.coordinator.number {

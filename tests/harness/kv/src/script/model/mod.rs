@@ -103,6 +103,11 @@ pub trait Workload<M: Model> {
     /// A put of `value` to a key that no step uses, unless `group` serves no key.
     fn filler(&mut self, group: Group, value: &str) -> Option<M::Request>;
 
+    /// A request that `group` must log and that affects no step, to follow an outdated reply to `request`.
+    fn catch_up(&mut self, group: Group, _request: &M::Request) -> Option<M::Request> {
+        self.filler(group, "")
+    }
+
     /// Like [`Workload::filler`], for a get of a key that begins with `prefix`.
     fn filler_get(&mut self, _group: Group, _prefix: &str) -> Option<M::Request> {
         None

@@ -179,8 +179,8 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
             }
             outdated += 1;
             // A new leader catches up only once it commits an entry of its own term.
-            if let Some(filler) = self.workload.filler(self.group, "") {
-                self.script.retry(RETRY_INTERVAL, || self.send(&filler));
+            if let Some(logged) = self.workload.catch_up(self.group, request) {
+                self.script.retry(RETRY_INTERVAL, || self.send(&logged));
             }
             self.script.raft.sleep(RETRY_INTERVAL);
         }
