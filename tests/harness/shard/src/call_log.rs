@@ -208,7 +208,9 @@ impl CallLog {
             let who = match topic {
                 Topic::List(_) => CONFIG_NODE.into(),
                 // The test sends its own requests from the configuration store's node.
-                _ => [node, message.to].map(|end| self.name(end).replace(CONFIG_NODE, "tester")).join(" -> "),
+                _ => {
+                    [node, message.to].map(|end| self.name(end).replace(CONFIG_NODE, TEST_NODE)).join(" -> ")
+                }
             };
             self.notes.borrow_mut().push(Note { at, node, topic, who, what: abbreviated(&what()).into() });
         }

@@ -37,18 +37,18 @@ fn request(body: &dyn Any) -> Option<Request> {
     } else if let Some(DeleteArgs { shard, number }) = body.downcast_ref() {
         (*shard, Action::Delete(*number))
     } else if let Some(PrepareArgs { id, shard, operations, one_phase }) = body.downcast_ref() {
-        let operations = operations.iter().map(|one| (one.key().into(), action_of(one))).collect();
-        (*shard, Action::Prepare { attempt: attempt_of(*id), operations, one_phase: *one_phase })
+        let operations = operations.iter().map(|one| (one.key().into(), to_action(one))).collect();
+        (*shard, Action::Prepare { attempt: to_attempt(*id), operations, one_phase: *one_phase })
     } else if let Some(ResolveArgs { id, shard, decision }) = body.downcast_ref() {
-        (*shard, Action::Resolve(attempt_of(*id), decision_of(*decision)))
+        (*shard, Action::Resolve(to_attempt(*id), to_decision(*decision)))
     } else {
         let DecideArgs { id, proposal } = body.downcast_ref()?;
-        (id.primary, Action::Decide(attempt_of(*id), decision_of(*proposal)))
+        (id.primary, Action::Decide(to_attempt(*id), to_decision(*proposal)))
     };
     Some(Request { action, key: None, shard: Some(shard), session: None })
 }
 
-fn action_of(operation: &Operation) -> Action {
+fn to_action(operation: &Operation) -> Action {
     match operation {
         Operation::Get(_) => Action::Get,
         Operation::Expect(_, value) => Action::Expect(value.clone()),
@@ -57,11 +57,11 @@ fn action_of(operation: &Operation) -> Action {
     }
 }
 
-fn attempt_of(id: TransactionId) -> Attempt {
+fn to_attempt(id: TransactionId) -> Attempt {
     Attempt { client: id.client.0, number: id.number }
 }
 
-fn decision_of(decision: Decision) -> requests::Decision {
+fn to_decision(decision: Decision) -> requests::Decision {
     if decision == Decision::Commit { requests::Decision::Commit } else { requests::Decision::Abort }
 }
 
@@ -76,7 +76,7 @@ fn reply(body: &dyn Any) -> Option<Reply> {
         match vote {
             Vote::Yes(values) => Reply::Yes(values.clone()),
             Vote::No(_) => Reply::No,
-            Vote::Locked(holder) => Reply::Locked(attempt_of(*holder)),
+            Vote::Locked(holder) => Reply::Locked(to_attempt(*holder)),
             Vote::Stale => Reply::Ok,
         }
     }
@@ -89,9 +89,9 @@ fn reply(body: &dyn Any) -> Option<Reply> {
             data.clone().map_or(Reply::Ok, |data| Reply::ShardData(data.0))
         }))
         .or(of(body, |reply| served(reply, vote)))
-        .or(of(body, |reply| served(reply, |decision| Reply::Decided(decision_of(*decision)))))
+        .or(of(body, |reply| served(reply, |decision| Reply::Decided(to_decision(*decision)))))
         .or(of(body, |reply| served(reply, |()| Reply::Ok)))
         .or(of(body, |holder: &Option<TransactionId>| {
-            holder.map_or(Reply::Unlocked, |id| Reply::Locked(attempt_of(id)))
+            holder.map_or(Reply::Unlocked, |id| Reply::Locked(to_attempt(id)))
         }))
 }
