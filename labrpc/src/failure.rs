@@ -189,7 +189,7 @@ impl Display for Cause {
             Cause::Stuck { place, blocked: false, frames } => {
                 write!(f, "{} is in an endless loop{}", place.thread, at_frames(frames))?;
                 // Elsewhere, the watchdog cannot tell a loop from a blocked thread.
-                if !cfg!(any(target_os = "linux", windows)) {
+                if frames.is_empty() && !cfg!(any(target_os = "linux", windows)) {
                     f.write_str(", or is blocked on a lock or channel from std")?;
                 }
                 write!(f, "\n  its last call into labrpc was at {}", place.line)

@@ -9,12 +9,14 @@ use std::ops::{Range, RangeInclusive};
 use std::ptr;
 use std::time::Duration;
 
+use crate::host;
 use crate::kernel::{self, Probing};
 use crate::time::Instant;
 use crate::watcher::{Function, Probe, Value};
 
 fn fire(probe: Probe<'_>) {
     if let Some(kernel) = kernel::current() {
+        host::note_probe(&kernel, &probe);
         kernel.probe(probe);
     }
 }

@@ -172,6 +172,8 @@ pub enum SiteKind {
     Local,
     /// An operand of `&&` or `||`, a whole condition that has neither, or a pattern that may fail to match.
     Condition,
+    /// Like [`SiteKind::Condition`], for one that stands under a `!`. Its span and its value leave that out.
+    Negated,
     /// One side of a comparison.
     Operand,
     /// The pattern of an arm, which has a value only if that arm was taken.

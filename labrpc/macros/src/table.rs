@@ -33,6 +33,7 @@ pub(crate) enum SiteKind {
     Argument,
     Local,
     Condition,
+    Negated,
     Operand,
     Arm,
 }

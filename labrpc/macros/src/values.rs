@@ -110,14 +110,20 @@ impl Probes {
 
     /// Records the outcome of each operand of `&&` and `||` in an expression of type `bool`.
     pub(crate) fn condition(&mut self, expr: &mut Expr) {
+        self.condition_under(expr, false);
+    }
+
+    /// `is_negated` is true under an odd number of `!`.
+    fn condition_under(&mut self, expr: &mut Expr, is_negated: bool) {
+        let kind = |is_negated| if is_negated { SiteKind::Negated } else { SiteKind::Condition };
         match expr {
             Expr::Binary(both) if is_logical(&both.op) => {
-                self.condition(&mut both.left);
-                self.condition(&mut both.right);
+                self.condition_under(&mut both.left, is_negated);
+                self.condition_under(&mut both.right, is_negated);
             }
-            Expr::Paren(inner) => self.condition(&mut inner.expr),
+            Expr::Paren(inner) => self.condition_under(&mut inner.expr, is_negated),
             Expr::Unary(not) if matches!((&not.op, &*not.expr), (UnOp::Not(_), Expr::Paren(inner)) if is_compound(&inner.expr)) => {
-                self.condition(&mut not.expr)
+                self.condition_under(&mut not.expr, !is_negated)
             }
             Expr::Let(_)
             | Expr::Lit(_)
@@ -131,7 +137,7 @@ impl Probes {
             }
             // The value of `x` is easier to read than that of `!x`. It need not be a `bool` itself.
             Expr::Unary(not) if matches!(not.op, UnOp::Not(_)) => {
-                let site = self.site(SiteKind::Condition, String::new(), &not.expr);
+                let site = self.site(kind(!is_negated), String::new(), &not.expr);
                 self.descend(expr);
                 if let Some(site) = site {
                     *expr =
@@ -139,7 +145,7 @@ impl Probes {
                 }
             }
             _ => {
-                let site = self.site(SiteKind::Condition, String::new(), expr);
+                let site = self.site(kind(is_negated), String::new(), expr);
                 match expr {
                     Expr::Binary(both) if is_comparison(&both.op) => {
                         self.operand(&mut both.left);

@@ -11,6 +11,7 @@ mod forbidden;
 mod frames;
 #[cfg(target_os = "linux")]
 mod interpose;
+mod loops;
 #[cfg(target_os = "macos")]
 mod macos;
 mod meter;
@@ -31,6 +32,7 @@ mod windows_process;
 pub(crate) use self::allocator::CacheLoan;
 pub use self::allocator::CachingAllocator;
 pub(crate) use self::frames::own_frames;
+pub(crate) use self::loops::note_probe;
 pub(crate) use self::meter::Meter;
 pub use self::meter::unmetered;
 pub use self::parent::{PARENT_VARIABLE, exit_with_parent};

@@ -115,6 +115,8 @@ pub(super) struct Vitals {
     seed: u64,
     pulse: Arc<ProgressCounter>,
     suspicion: AtomicU8,
+    /// Set by the watchdog, and cleared by whoever goes on to report the loop.
+    pub(super) is_asked_for_loop: AtomicBool,
     cpu_limit: Duration,
     #[cfg(target_os = "linux")]
     thread: super::os_thread::OsThread,
@@ -159,6 +161,7 @@ impl Watched {
             seed: config.seed,
             pulse,
             suspicion: AtomicU8::new(0),
+            is_asked_for_loop: AtomicBool::new(false),
             cpu_limit: config.stuck_after,
             #[cfg(target_os = "linux")]
             thread: super::os_thread::OsThread::current(),
@@ -194,7 +197,7 @@ mod platform {
     use std::thread;
     use std::time::Duration;
 
-    use super::{LOOK_EVERY, Vitals, WATCHED, end_process};
+    use super::{LOOK_EVERY, REPORT_WITHIN, Vitals, WATCHED, end_process};
     use crate::failure::{Cause, Failure};
     use crate::location::{self, Place};
 
@@ -244,6 +247,9 @@ mod platform {
                 let loops =
                     cpu.zip(*cpu_then).map(|(now, then)| now.saturating_sub(then) >= vitals.cpu_limit);
                 if loops == Some(true) || *idle >= checks_max(vitals) {
+                    if crate::host::loops::ask(vitals) {
+                        thread::sleep(REPORT_WITHIN);
+                    }
                     let line =
                         vitals.pulse.last_operation.load().map_or("an unknown line".into(), location::line);
                     let place = Place { thread: "a thread".into(), line };
@@ -341,8 +347,10 @@ mod platform {
 
     /// Signals the thread to report its location, which only that thread can determine. Does not return.
     fn ask_to_report(vitals: &Arc<Vitals>, suspicion: Suspicion) {
-        vitals.suspicion.store(suspicion as u8, Ordering::Relaxed);
-        vitals.thread.interrupt();
+        if suspicion == Suspicion::Blocked || !crate::host::loops::ask(vitals) {
+            vitals.suspicion.store(suspicion as u8, Ordering::Relaxed);
+            vitals.thread.interrupt();
+        }
         let asked = Instant::now();
         while asked.elapsed() < REPORT_WITHIN {
             thread::sleep(LOOK_EVERY);

@@ -25,6 +25,10 @@ impl Probing {
     pub(crate) fn is_enabled() -> bool {
         PROBING_RUNS.load(Ordering::Relaxed) > 0
     }
+
+    pub(crate) fn enable_until_exit() {
+        PROBING_RUNS.fetch_add(1, Ordering::Relaxed);
+    }
 }
 
 impl Drop for Probing {

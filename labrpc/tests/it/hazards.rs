@@ -39,6 +39,7 @@ fn child() {
     let Ok(hazard) = std::env::var(HAZARD) else { return };
     let body: fn() = match hazard.as_str() {
         "loop" => endless_loop,
+        "traced_loop" => traced_loop,
         "std_lock" => std_lock,
         "parking_lot_lock" => parking_lot_lock,
         "socket" => silent_socket,
@@ -139,4 +140,32 @@ fn a_std_channel_with_a_timeout_is_no_endless_loop() {
 #[test]
 fn a_stack_overflow_is_reported() {
     assert_snapshot!(last_words("overflow"));
+}
+
+/// Most of this loop's instructions are in its callee, or in probes.
+#[labrpc::traced]
+fn traced_loop() {
+    let mut index = 5;
+    while is_below(index, 100) {
+        index = index.saturating_sub(1);
+    }
+}
+
+#[labrpc::traced]
+fn is_below(index: u32, limit: u32) -> bool {
+    let index = black_box(index);
+    index < limit
+}
+
+#[test]
+fn an_endless_loop_in_traced_code_is_placed_at_its_first_line() {
+    let source = include_str!("hazards.rs");
+    let line = 1 + source.lines().position(|line| line.trim().starts_with("while is_below")).unwrap();
+    for _ in 0..3 {
+        let text = last_words("traced_loop");
+        assert!(
+            text.contains(&format!("is in an endless loop, at labrpc/tests/it/hazards.rs:{line}\n")),
+            "{text}"
+        );
+    }
 }

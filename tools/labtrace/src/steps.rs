@@ -23,6 +23,9 @@ pub struct Site {
     pub name: String,
     /// The line and the column at which it begins, and those after its end. All count from 1, and columns in characters.
     pub span: [usize; 4],
+    /// True for a condition that stands under a `!`. Its span and its value leave that out.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_negated: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -77,6 +77,8 @@ pub struct Analysis {
     pub nodes: Vec<usize>,
     /// The step that the failure is shown with.
     pub focus: Option<Position>,
+    /// The `path:line` that the check or the simulator has named.
+    pub location: Option<String>,
     /// True if a blocked thread accounts for a timeout, so that the threads say more than the code.
     pub is_blocked: bool,
 }
@@ -196,6 +198,7 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         chain,
         nodes,
         focus: steps.into_iter().flatten().next(),
+        location: question.line.map(|line| evidence::without_column(line).into()),
     }
 }
 

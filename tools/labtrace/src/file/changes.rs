@@ -1,6 +1,5 @@
 //! The `changes` section of a trace file: each change to a server's state, and the reason for it.
 
-use std::collections::BTreeSet;
 use std::mem;
 use std::time::Duration;
 
@@ -27,6 +26,8 @@ pub(super) struct Changes {
     what: Vec<u8>,
     value: Vec<i64>,
     rule: Vec<u8>,
+    #[serde(default)]
+    write: Vec<u32>,
     logs: Vec<String>,
 }
 
@@ -57,6 +58,19 @@ enum Part {
     CutOffFrom,
     Log,
 }
+
+/// By their numbers.
+const PARTS: [Part; 9] = [
+    Part::Up,
+    Part::Term,
+    Part::Role,
+    Part::Vote,
+    Part::Commit,
+    Part::Applied,
+    Part::Covered,
+    Part::CutOffFrom,
+    Part::Log,
+];
 
 /// The rule from the paper that explains a change, stored as a number in a trace file. The viewer describes each one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,39 +112,41 @@ impl Changes {
             trace,
             changes: Changes::default(),
             last: 0,
+            writes: 0,
+            last_writes: 0,
             seen: trace.earlier.clone(),
             real: Memories::new(trace),
-            shown: vec![Brief::of(None, &Memory::default(), true); trace.servers + 1],
+            shown: vec![Brief::of(None, &Memory::default()); trace.servers + 1],
         };
         // A trace whose oldest events were dropped still records the servers' state before its first event.
         for node in 1..=trace.servers {
             if let Some(ServerState { log, .. }) = trace.earlier.get(node) {
-                replay.show(0, node, None);
-                replay.changes.add_log(
-                    0,
-                    node,
-                    log.covered + 1,
-                    log.terms.values().copied().collect(),
-                    Rule::Unknown,
-                );
+                replay.show(0, node, Source::Earlier);
+                replay.changes.add_log(0, node, log.covered + 1, log.terms.values().copied().collect());
             }
         }
-        let mut updates = trace.updates.iter().filter(|update| trace.is_server(update.node)).peekable();
+        let mut updates = trace.updates.iter().peekable();
         for (place, event) in trace.events.iter().enumerate() {
-            // An update belongs to the event that it immediately follows, or else to the next one.
-            let is_due = |update: &&Update| {
-                let follows = update.node == event.node && update.at <= event.at + IMMEDIATELY;
-                update.after <= place + usize::from(follows || place + 1 == trace.events.len())
-            };
-            let mut others = BTreeSet::new();
-            while let Some(update) = updates.next_if(is_due) {
-                replay.real.apply(update);
-                others.extend(Some(update.node).filter(|&node| node != event.node));
+            let first = replay.changes.event.len();
+            let before = replay.shown.get(event.node).copied();
+            while let Some(update) = updates.next_if(|update| update.after <= place) {
+                replay.write(place, update);
             }
-            others.into_iter().for_each(|node| replay.show(place, node, None));
             if trace.is_server(event.node) {
                 replay.seen.see(event, &trace.events, trace.first_peer(event.node));
-                replay.show(place, event.node, Some(event));
+                replay.show(place, event.node, Source::Event);
+            }
+            // An update belongs to the event that it immediately follows, or else to the next one.
+            let is_last = place + 1 == trace.events.len();
+            let follows = |update: &&Update| {
+                let is_prompt = update.node == event.node && update.at <= event.at + IMMEDIATELY;
+                update.after == place + 1 && (is_prompt || is_last || !trace.is_server(update.node))
+            };
+            while let Some(update) = updates.next_if(follows) {
+                replay.write(place, update);
+            }
+            if let Some(before) = before {
+                replay.explain(first, event, &before);
             }
         }
         let Memory { term, role, vote, commit, applied, log } = replay.real.of(1);
@@ -146,16 +162,17 @@ impl Changes {
         (replay.changes, parts.iter().filter(|(_, is_real)| *is_real).map(|(part, _)| *part as u8).collect())
     }
 
-    fn add(&mut self, distance: u32, node: usize, what: Part, value: i64, rule: Rule) {
+    fn add(&mut self, distance: u32, node: usize, what: Part, value: i64) {
         self.event.push(distance);
         self.server.push(node as u32);
         self.what.push(what as u8);
         self.value.push(value);
-        self.rule.push(rule as u8);
+        self.rule.push(Rule::Unknown as u8);
+        self.write.push(0);
     }
 
     /// Records that a log now has entries with these terms, starting at index `first`.
-    fn add_log(&mut self, distance: u32, node: usize, first: Index, terms: Vec<Term>, rule: Rule) {
+    fn add_log(&mut self, distance: u32, node: usize, first: Index, terms: Vec<Term>) {
         let mut text = first.to_string();
         for run in terms.chunk_by(|one, next| one == next) {
             text.push_str(&match run.len() {
@@ -163,7 +180,7 @@ impl Changes {
                 count => format!(" {}*{count}", run[0]),
             });
         }
-        self.add(distance, node, Part::Log, 0, rule);
+        self.add(distance, node, Part::Log, 0);
         self.logs.push(text);
     }
 
@@ -199,6 +216,7 @@ impl Changes {
         let lengths = [self.server.len(), self.what.len(), self.value.len(), self.rule.len()];
         let logs = self.what.iter().filter(|what| **what == Part::Log as u8).count();
         lengths.iter().all(|&length| length == count)
+            && (self.write.is_empty() || self.write.len() == count)
             && self.event.iter().map(|&distance| distance as usize).sum::<usize>() < events.max(1)
             && self.server.iter().all(|&node| (1..=servers).contains(&(node as usize)))
             && self.what.iter().all(|&what| what <= Part::Log as u8)
@@ -220,34 +238,71 @@ struct Replay<'a> {
     changes: Changes,
     /// The event of the last change.
     last: usize,
+    /// The number of writes to variables so far, and that number at the last change that one of them made.
+    writes: usize,
+    last_writes: usize,
     seen: ServerStates,
     real: Memories,
     /// By node, the state that the changes so far add up to.
     shown: Vec<Brief>,
 }
 
+/// What has made a change.
+#[derive(Clone, Copy, PartialEq)]
+enum Source {
+    /// Events that the trace has dropped.
+    Earlier,
+    Event,
+    Write,
+}
+
 impl Replay<'_> {
-    /// Records how a server has changed by the event at `place`. `own` is that event, if it is the server's.
-    fn show(&mut self, place: usize, node: usize, own: Option<&Event>) {
-        let (seen, real) = (self.seen.get(node), self.real.of(node));
-        let after = Brief::of(seen, real, self.seen.sees_applied);
+    /// Applies an update, which belongs to the event at `place`.
+    fn write(&mut self, place: usize, update: &Update) {
+        self.writes += update.writes.len();
+        if self.trace.is_server(update.node) {
+            self.real.apply(update);
+            self.show(place, update.node, Source::Write);
+        }
+    }
+
+    /// Records how a server has changed, as part of the event at `place`.
+    fn show(&mut self, place: usize, node: usize, source: Source) {
+        let first = self.changes.event.len();
+        let seen = self.seen.get(node);
+        let real = self.real.of(node);
+        let after = Brief::of(seen, real);
         let before = mem::replace(&mut self.shown[node], after);
-        let me = self.trace.number_of(node);
-        let rule = |what| own.map_or(Rule::Unknown, |event| rule_of(what, event, me, &before, &after));
         let mut distance = || (place - mem::replace(&mut self.last, place)) as u32;
         if before != after {
             for ((what, new), (_, old)) in after.parts().into_iter().zip(before.parts()) {
                 if new != old {
-                    self.changes.add(distance(), node, what, new - old, rule(what));
+                    self.changes.add(distance(), node, what, new - old);
                 }
             }
         }
         let change = match &mut real.log {
             Some(log) => log.take_change(),
-            None => own.and(seen).and_then(|seen| seen.log.change()),
+            None => seen.filter(|_| source == Source::Event).and_then(|seen| seen.log.change()),
         };
         if let Some((first, terms)) = change {
-            self.changes.add_log(distance(), node, first, terms, rule(Part::Log));
+            self.changes.add_log(distance(), node, first, terms);
+        }
+        if source == Source::Write {
+            for write in &mut self.changes.write[first..] {
+                *write = 1 + (self.writes - mem::replace(&mut self.last_writes, self.writes)) as u32;
+            }
+        }
+    }
+
+    /// Gives a rule to the changes from `first` on that an event has made to its own server, which was in the state `before`.
+    fn explain(&mut self, first: usize, event: &Event, before: &Brief) {
+        let me = self.trace.number_of(event.node);
+        for number in first..self.changes.event.len() {
+            if self.changes.server[number] as usize == event.node {
+                let what = PARTS[self.changes.what[number] as usize];
+                self.changes.rule[number] = rule_of(what, event, me, before, &self.shown[event.node]) as u8;
+            }
         }
     }
 }
@@ -266,7 +321,7 @@ struct Brief {
 }
 
 impl Brief {
-    fn of(seen: Option<&ServerState>, real: &Memory, sees_applied: bool) -> Brief {
+    fn of(seen: Option<&ServerState>, real: &Memory) -> Brief {
         let known = seen.map_or_else(|| ServerState::default().known, |seen| seen.known);
         Brief {
             is_up: known.is_up,
@@ -274,8 +329,7 @@ impl Brief {
             role: real.role.unwrap_or(known.role),
             vote: real.vote.unwrap_or(known.vote),
             commit: real.commit.or(known.commit()),
-            // Pages mark the entries that the service has received, and `last_applied` can run ahead of that.
-            applied: real.applied.filter(|_| !sees_applied).unwrap_or(known.applied),
+            applied: real.applied.unwrap_or(known.applied),
             covered: real.log.as_ref().or(seen.map(|seen| &seen.log)).map_or(0, |log| log.covered),
             cut_off_from: known.cut_off_from,
         }

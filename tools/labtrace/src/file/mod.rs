@@ -33,6 +33,7 @@
 //! | `what` | 0 up (1) or down (0), 1 term, 2 role (0 follower, 1 candidate, 2 leader), 3 vote (a server, or -1), 4 commit index (or -1), 5 last applied, 6 last index covered by the snapshot, 7 servers that it is partitioned from (one bit each), 8 log |
 //! | `value` | the delta from the old value; for a log, the next element of `logs` |
 //! | `rule` | the rule from the paper that explains it, 0 if unknown; see `changes.rs` |
+//! | `write` | optional: 0 if the event itself made the change. If a write to a variable did, the number of writes up to the end of its update, as 1 plus the delta from the previous such number |
 //!
 //! `logs` lists the changes to logs. `5 3*2 4` means that, starting at index 5, a log now has two entries of term 3
 //! and one of term 4.
@@ -147,6 +148,9 @@ pub struct Diagnosis {
     pub is_timeout: bool,
     /// The mistakes that usually violate the rule in this stage.
     pub causes: Vec<String>,
+    /// The `path:line` of the student's code at which the run failed, if the check or the simulator has named one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub location: Option<String>,
 }
 
 /// Identifies a run.

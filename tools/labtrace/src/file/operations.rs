@@ -4,10 +4,14 @@ use std::collections::BTreeMap;
 
 use super::Operation;
 use crate::event::EventKind;
+use crate::requests::Reply;
 use crate::trace::Trace;
 
 /// The operations in a trace, in invocation order.
 pub(super) fn of(trace: &Trace) -> Vec<Operation> {
+    if trace.is_scripted && !trace.events.iter().any(|event| matches!(event.deed, EventKind::Called(_))) {
+        return of_script(trace);
+    }
     let mut operations: Vec<Operation> = Vec::new();
     // The index in `operations` of each pending operation.
     let mut open: BTreeMap<usize, usize> = BTreeMap::new();
@@ -35,6 +39,42 @@ pub(super) fn of(trace: &Trace) -> Vec<Operation> {
                 }
             }
             _ => {}
+        }
+    }
+    operations
+}
+
+/// A script sends its requests itself. An operation lasts from the first send of one to its reply, and includes the retries
+/// after `WrongLeader`.
+fn of_script(trace: &Trace) -> Vec<Operation> {
+    let mut operations: Vec<Operation> = Vec::new();
+    // By call: its operation. By request: the operation that a retry continues.
+    let mut of_call = BTreeMap::new();
+    let mut refused = BTreeMap::new();
+    for (place, event) in trace.events.iter().enumerate() {
+        let Some(id) = trace.request_id(place).filter(|_| !trace.is_server(event.node)) else { continue };
+        let sent = trace.send_event(place);
+        let Some(call) = trace.events[sent].message().map(|message| message.call) else { continue };
+        let text = &trace.requests.list[id].text;
+        if trace.sent_request(place).is_some() {
+            let index = refused.remove(&id).unwrap_or(operations.len());
+            if index == operations.len() {
+                let key = trace.request(id).key.clone().unwrap_or_default();
+                operations.push(Operation { number: index + 1, key, called: place, ..Operation::default() });
+            }
+            operations[index].text = text.to_string();
+            operations[index].returned = None;
+            of_call.insert(call, index);
+        } else if let EventKind::Received { .. } | EventKind::Unanswered { .. } = event.deed
+            && let Some(index) = of_call.remove(&call)
+        {
+            let reply = trace.reply(sent);
+            let result = if reply.is_some() { &trace.events[sent].text } else { "no reply" };
+            operations[index].text = format!("{text} -> {result}");
+            operations[index].returned = Some(place);
+            if matches!(reply, None | Some(Reply::WrongLeader)) {
+                refused.insert(id, index);
+            }
         }
     }
     operations

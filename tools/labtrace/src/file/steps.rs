@@ -19,8 +19,10 @@ use serde::{Deserialize, Serialize};
 use super::interner::Interner;
 use crate::analysis::{Position, step_of_event, step_of_update};
 use crate::event::micros;
+use crate::execution;
 use crate::steps::{self, Site, Value};
 use crate::trace::Trace;
+use crate::variables::Update;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Steps {
@@ -51,6 +53,10 @@ pub struct Activation {
     /// The indices of the steps that only add values to a statement that began earlier. Older files lack them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) resumed: Option<Vec<usize>>,
+    /// Where its steps stand among the events and the writes. Each row has a step, the numbers of events and of writes before it
+    /// began, and the microseconds since `at_us`. A step without a row has that of the previous step. Older files lack them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) order: Vec<[usize; 4]>,
     /// The number of steps that are missing after the first 1,000.
     pub omitted: usize,
     /// Each event that it produced, after the index of the step that did.
@@ -88,6 +94,31 @@ impl Encoder {
     }
 }
 
+/// See [`Activation::order`]. `writes_before` has the number of writes before each update, and then that of all.
+fn order(
+    trace: &Trace,
+    activation: &execution::Activation,
+    steps: &[steps::Step],
+    writes_before: &[usize],
+) -> Vec<[usize; 4]> {
+    let mut rows: Vec<[usize; 4]> = Vec::new();
+    for (index, step) in steps.iter().enumerate() {
+        let events = trace.sources.partition_point(|source| source.serial < step.after);
+        let earlier = trace.updates.partition_point(|update| (update.after, update.at) < (events, step.at));
+        // Without an event or a tick between them, activations run in the order of their IDs.
+        let is_tied_and_earlier = |update: &&Update| {
+            (update.after, update.at) == (events, step.at) && update.activation < Some(activation.id)
+        };
+        let updates = earlier + trace.updates[earlier..].iter().take_while(is_tied_and_earlier).count();
+        let delay = micros(step.at).saturating_sub(micros(activation.at)) as usize;
+        let row = [index, events, writes_before[updates], delay];
+        if rows.last().is_none_or(|last| last[1..] != row[1..]) {
+            rows.push(row);
+        }
+    }
+    rows
+}
+
 impl Steps {
     /// `None` if the trace has no steps.
     pub(super) fn of(trace: &Trace, focus: Option<Position>) -> Option<Steps> {
@@ -97,6 +128,10 @@ impl Steps {
         );
         let number = |id: usize| recorded.binary_search_by_key(&id, |(activation, _)| activation.id).ok();
         let mut encoder = Encoder { texts: Interner::new(), numbers: BTreeMap::new(), frames: Vec::new() };
+        let mut writes_before = vec![0];
+        for update in &trace.updates {
+            writes_before.push(writes_before[writes_before.len() - 1] + update.writes.len());
+        }
         let mut activations = Vec::from_iter(recorded.iter().map(|(activation, steps)| {
             let encode = |step: &steps::Step| {
                 [vec![step.statement, encoder.frame(&step.frame)], encoder.values(&step.values)].concat()
@@ -110,6 +145,7 @@ impl Steps {
                 trigger: activation.trigger.and_then(number),
                 steps: steps.list.iter().map(encode).collect(),
                 resumed: Some((0..steps.list.len()).filter(|&step| steps.list[step].is_resumed).collect()),
+                order: order(trace, activation, &steps.list, &writes_before),
                 omitted: steps.omitted,
                 ..Activation::default()
             }
@@ -121,14 +157,12 @@ impl Steps {
                 activations[activation].events.push((step, event));
             }
         }
-        let mut first = 0;
-        for update in &trace.updates {
+        for (update, &first) in trace.updates.iter().zip(&writes_before) {
             if let Some((activation, step)) = numbered(step_of_update(trace, update)) {
                 activations[activation]
                     .writes
                     .extend((first..first + update.writes.len()).map(|write| (step, write)));
             }
-            first += update.writes.len();
         }
         Some(Steps {
             sites: execution.sites.clone(),
@@ -168,6 +202,7 @@ impl Steps {
                     .all(|&event| event < events)
                 && one.trigger.is_none_or(|trigger| trigger < self.activations.len())
                 && one.events.iter().chain(&one.writes).all(|&(step, _)| step < one.steps.len())
+                && one.order.iter().all(|row| row[1] <= events)
                 && one.steps.iter().all(is_step)
         };
         self.frames.iter().enumerate().all(is_frame)

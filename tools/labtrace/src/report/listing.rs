@@ -183,7 +183,10 @@ mod tests {
         let annotation = |&(kind, code, text): &(SiteKind, &str, &str)| {
             let offset = source.find(code).unwrap();
             let span = [point(offset), point(offset + code.len())].concat().try_into().unwrap();
-            Annotation { site: Site { kind, name: String::new(), span }, text: text.into() }
+            Annotation {
+                site: Site { kind, name: String::new(), span, is_negated: false },
+                text: text.into(),
+            }
         };
         Listing {
             source: &source_lines(source),

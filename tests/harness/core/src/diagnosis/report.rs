@@ -59,7 +59,8 @@ pub(crate) struct StoredFailure {
 
 impl StoredFailure {
     pub(crate) fn new(violation: &Violation, mut report: Report, details: RunDetails<'_>) -> StoredFailure {
-        let Analysis { events, chain, nodes, focus, .. } = details.analysis.cloned().unwrap_or_default();
+        let Analysis { events, chain, nodes, focus, location, .. } =
+            details.analysis.cloned().unwrap_or_default();
         let verdict = Verdict {
             at_us: labtrace::micros(violation.at),
             class: violation.rule.class.to_string(),
@@ -73,7 +74,8 @@ impl StoredFailure {
                 .map(|passing_run| (passing_run.event, passing_run.lines().join("\n"))),
         };
         let Leads { causes, .. } = std::mem::take(&mut report.leads);
-        let diagnosis = Diagnosis { nodes, is_timeout: symptom(violation) == Symptom::Timeout, causes };
+        let diagnosis =
+            Diagnosis { nodes, is_timeout: symptom(violation) == Symptom::Timeout, causes, location };
         StoredFailure { verdict, diagnosis, report, focus }
     }
 }

@@ -7,11 +7,16 @@ pub(super) fn site(site: &watching::Site) -> Site {
     let kind = match site.kind {
         watching::SiteKind::Argument => SiteKind::Argument,
         watching::SiteKind::Local => SiteKind::Local,
-        watching::SiteKind::Condition => SiteKind::Condition,
+        watching::SiteKind::Condition | watching::SiteKind::Negated => SiteKind::Condition,
         watching::SiteKind::Operand => SiteKind::Operand,
         watching::SiteKind::Arm => SiteKind::Arm,
     };
-    Site { kind, name: site.name.into(), span: site.span }
+    Site {
+        kind,
+        name: site.name.into(),
+        span: site.span,
+        is_negated: site.kind == watching::SiteKind::Negated,
+    }
 }
 
 pub(super) fn syntax(syntax: &watching::Syntax) -> Syntax {
