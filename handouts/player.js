@@ -1,6 +1,13 @@
 // Turns a chapter's `<div class="animation">` into a player. `data-src` names the recording, the list inside has the
 // captions, and `data-times` has the moment that each describes, in seconds. Without scripts, the list remains.
-"use strict";
+import { Logs } from "../tools/lab/src/picture/page/cluster/logs.js";
+import { Ring } from "../tools/lab/src/picture/page/cluster/ring.js";
+import { button, html, iconButton, reducedMotion, render, set } from "../tools/lab/src/picture/page/dom.js";
+import { Run } from "../tools/lab/src/picture/page/model/run.js";
+import { stateAt } from "../tools/lab/src/picture/page/model/state.js";
+import { Player } from "../tools/lab/src/picture/page/player.js";
+import { IS_CHINESE, words } from "../tools/lab/src/picture/page/words.js";
+/** @import { Outcome } from "../tools/lab/src/picture/page/model/file.js" */
 
 /** During playback, the milliseconds that a caption stays per character. Chinese characters say more. */
 const READING_TIME = IS_CHINESE ? 90 : 35;
@@ -10,6 +17,8 @@ class Figure {
   /** True while the figure advances by itself. */
   isPlaying = false;
   timer = 0;
+  time = 0;
+  player = new Player(this);
   ring = new Ring();
   logs = new Logs();
   transport = html("div", { class: "transport" });
@@ -21,9 +30,9 @@ class Figure {
   constructor(placeholder, outcome) {
     this.times = (placeholder.dataset.times ?? "").split(" ").map((time) => Math.round(Number(time) * 1e6));
     this.captions = [...placeholder.querySelectorAll("li")];
-    this.player = new Player(new Run(outcome.trace, outcome), () => this.draw());
+    this.run = new Run(outcome.trace, outcome);
     placeholder.replaceChildren(html("figure", { class: "raft" },
-      html("div", { class: "scene" }, this.ring.element, this.player.run.hasLogs ? this.logs.element : ""),
+      html("div", { class: "scene" }, this.ring.element, this.run.hasLogs ? this.logs.element : ""),
       html("figcaption", {}, this.transport, html("ol", { "aria-live": "polite" }, ...this.captions))));
     placeholder.addEventListener("keydown", (event) => this.press(event));
     this.go(0);
@@ -51,17 +60,19 @@ class Figure {
     const arrived = () => {
       if (this.isPlaying) this.timer = window.setTimeout(() => this.go(step + 1, true), this.captions[step].innerText.length * READING_TIME);
     };
-    this.player.pause(this.times[isAnimated ? step - 1 : step]);
+    this.time = this.times[isAnimated ? step - 1 : step];
     // Long transitions are mostly heartbeats, so they play faster.
-    this.player.speed = Math.max(1, (this.times[step] - this.player.time) / 300e3);
+    this.player.speed = Math.max(1, (this.times[step] - this.time) / 300e3);
     this.player.play(this.times[step], arrived);
   }
 
-  draw() {
-    const { player, step, isPlaying, times } = this;
-    const servers = player.run.cluster.serversAt(player.moment);
-    this.ring.draw(player, servers);
-    this.logs.draw(player, servers);
+  /** @param {number} time */
+  showTime(time) {
+    const { run, step, isPlaying, times } = this;
+    const state = stateAt(run, run.momentAt(time));
+    this.time = time;
+    this.ring.draw(run, state);
+    this.logs.draw(run, state);
     this.captions.forEach((caption, place) => set(caption, { "aria-current": place === step && "step" }));
     render(this.transport, [step, isPlaying], () => [
       iconButton("back", words.back, () => this.go(step - 1)),

@@ -1,14 +1,36 @@
 // The buttons that add actions to a scenario.
-"use strict";
+import { button, byId, html, render } from "../../lab/src/picture/page/dom.js";
+import { WHAT } from "../../lab/src/picture/page/model/file.js";
+import { say } from "../../lab/src/picture/page/words.js";
+import { COMMANDS, VALUES, actionsAfter, firstUnused } from "./scenario.js";
+import { playWords } from "./words.js";
+/** @import { Attributes } from "../../lab/src/picture/page/dom.js" */
+/** @import { Binding } from "../../lab/src/picture/page/keys.js" */
+/** @import { Client } from "../../lab/src/picture/page/model/clients.js" */
+/** @import { Server } from "../../lab/src/picture/page/model/cluster.js" */
+/** @import { Outcome } from "../../lab/src/picture/page/model/file.js" */
+/** @import { Page } from "../../lab/src/picture/page/page.js" */
+/** @import { ScenarioSession } from "./scenario_session.js" */
 
 /** @type {(node: Server | Client, peer: Server) => string} */
-const linkAction = ({ name, isCutFrom }, peer) => `${isCutFrom[peer.id] ? "heal" : "cut"} ${name} ${peer.name}`;
+export const linkAction = ({ name, isCutFrom }, peer) => `${isCutFrom[peer.id] ? "heal" : "cut"} ${name} ${peer.name}`;
 
-class Controls {
+/** @type {(help: string, ...keys: string[]) => Binding} Each key presses the button that names it, if that is shown. */
+const pressing = (help, ...keys) => ({
+  keys, help, press: (_, index) => [...document.querySelectorAll("button")].find((one) => one.ariaKeyShortcuts === keys[index] && one.checkVisibility())?.click(),
+});
+
+export const ACTION_KEYS = [
+  pressing(playWords.help.submit, "Shift+s"), pressing(playWords.help.crash, "Shift+c"), pressing(playWords.help.pause, "Shift+p"),
+  pressing(playWords.help.isolate, "Shift+i"), pressing(playWords.help.timeout, "Shift+t"), pressing(playWords.help.heal, "Shift+h"),
+  pressing(playWords.help.undo, "z", "y"),
+];
+
+export class Controls {
   /** The name of the selected node. */
   name = "";
   command = html("input", { "aria-label": playWords.command, maxlength: 30, autocomplete: "off" });
-  form = html("form", { class: "row" }, this.command, html("button", { class: "primary", "aria-keyshortcuts": "s" }, playWords.submit));
+  form = html("form", { class: "row" }, this.command, html("button", { class: "primary", "aria-keyshortcuts": "Shift+s" }, playWords.submit));
   key = html("input", { "aria-label": playWords.key, placeholder: playWords.key, maxlength: 30, size: 4 });
   value = html("input", { "aria-label": playWords.value, placeholder: playWords.value, maxlength: 30, size: 12 });
   operations = html("div", { class: "stack" },
@@ -16,7 +38,7 @@ class Controls {
     html("div", { class: "row" }, ...["Put", "Append", "Get"].map((verb) => button(verb, () => this.invoke(verb.toLowerCase()), { class: "primary" }))));
   faults = html("div", { class: "stack" });
   element = html("div", { id: "controls", class: "stack" }, this.form, this.operations, this.faults);
-  hint = html("p", { id: "hint", class: "hint" }, playWords.hint);
+  hint = html("p", { id: "hint", class: "hint" });
 
   /** @param {ScenarioSession} session */
   constructor(session) {
@@ -52,15 +74,15 @@ class Controls {
 
   /**
    * @param {Page} page
-   * @param {Server[]} servers
    * @param {Outcome} outcome
    */
-  draw({ node, run, source, player }, servers, { supports, actions }) {
+  draw({ node, run, time, selection, state: { servers, clients } }, outcome) {
+    const { supports, actions } = outcome;
     this.name = run.names[node];
-    this.hint.hidden = !this.session.canAct;
+    this.hint.textContent = actionsAfter(outcome, time).length > 0 ? playWords.branchHint : playWords.hint;
     // The source panel needs the room.
-    this.element.hidden = !this.session.canAct || source.isOpen;
-    const clients = run.clients.at(player.moment);
+    this.element.hidden = !this.session.canAct || selection.code !== null;
+    this.hint.hidden = this.element.hidden;
     const client = clients.find((one) => one.node === node);
     const hasCuts = [...servers, ...clients].some((one) => one.isCutFrom.includes(true));
     this.form.hidden = !supports.submit || clients.length > 0;
@@ -81,7 +103,7 @@ class Controls {
     ].filter(Boolean).join("");
     /** @type {(label: string, verb: string, key: string | false, disabled?: boolean) => HTMLElement} */
     const fault = (label, verb, key, disabled = false) =>
-      this.button(label, `${verb} ${name}`, { "aria-label": `${label} ${name}`, "aria-keyshortcuts": key, disabled });
+      this.button(label, `${verb} ${name}`, { "aria-label": `${label} ${name}`, "aria-keyshortcuts": key && `Shift+${key}`, disabled });
     render(this.faults, [name, status, isCutFrom, areTimersHeld, hasCuts, limits], () => [
       html("div", { class: "row" },
         isDown && supports.restart ? fault(playWords.restart, "restart", "c") : fault(playWords.crash, "crash", "c", isDown),
@@ -107,7 +129,7 @@ class Controls {
       ...peers.map((peer) => this.button(peer.name, linkAction(node, peer), {
         "data-cut": node.isCutFrom[peer.id], "aria-label": say(node.isCutFrom[peer.id] ? playWords.healLink : playWords.cutLink, peer),
       })),
-      this.button(playWords.healAll, "heal", { "aria-keyshortcuts": "h", disabled: !hasCuts }));
+      this.button(playWords.healAll, "heal", { "aria-keyshortcuts": "Shift+h", disabled: !hasCuts }));
   }
 
   /**

@@ -1,5 +1,10 @@
 // Finds a period in which a scenario's cluster could make progress, but does not. No check covers that.
-"use strict";
+import { leaderOf } from "../../lab/src/picture/page/model/cluster.js";
+import { stateAt } from "../../lab/src/picture/page/model/state.js";
+import { say } from "../../lab/src/picture/page/words.js";
+import { playWords } from "./words.js";
+/** @import { Server } from "../../lab/src/picture/page/model/cluster.js" */
+/** @import { Run } from "../../lab/src/picture/page/model/run.js" */
 
 /** A shorter period could be a few split votes. The state is sampled at the given interval. In microseconds. */
 const NO_PROGRESS = { least: 3e6, interval: 250e3 };
@@ -8,11 +13,11 @@ const NO_PROGRESS = { least: 3e6, interval: 250e3 };
  * The first such period.
  * @param {Run} run
  */
-function findLackOfProgress(run) {
+export function findLackOfProgress(run) {
   let period = { from: 0, to: 0, symptom: "" };
   const isLong = () => period.symptom !== "" && period.to - period.from >= NO_PROGRESS.least;
   for (let time = 0; time <= run.end; time += NO_PROGRESS.interval) {
-    const symptom = symptomOf(run.cluster.serversAt(run.momentAt(time)));
+    const symptom = symptomOf(stateAt(run, run.momentAt(time)).servers);
     if (symptom === period.symptom) period.to = time;
     else if (isLong()) break;
     else period = { from: time, to: time, symptom };

@@ -1,7 +1,13 @@
 // The list of a scenario's actions, its editor, and the buttons that open and save it.
-"use strict";
+import { button, byId, html, iconButton, render, scrollToItem, set, withCode } from "../../lab/src/picture/page/dom.js";
+import { REACTION_TIME } from "../../lab/src/picture/page/model/network.js";
+import { say, seconds } from "../../lab/src/picture/page/words.js";
+import { playWords } from "./words.js";
+/** @import { Outcome, ScenarioAction } from "../../lab/src/picture/page/model/file.js" */
+/** @import { Page } from "../../lab/src/picture/page/page.js" */
+/** @import { ScenarioSession } from "./scenario_session.js" */
 
-class ScenarioPanel {
+export class ScenarioPanel {
   list = html("ol", { id: "actions", class: "list" });
   result = html("p", { id: "result", class: "hint" });
   draft = html("textarea", { id: "text", rows: 16, spellcheck: "false", autofocus: true });
@@ -29,11 +35,10 @@ class ScenarioPanel {
       chooser.value = "";
       if (file) session.enqueue(() => session.open(file));
     } });
-    byId("menu").prepend(chooser, button(playWords.open, () => chooser.click()), button(playWords.save, () => this.download()));
+    byId("menu").prepend(chooser, button(playWords.open, () => chooser.click()), button(playWords.save, () => session.enqueue(async () => this.download())));
     this.drawSyntax(false);
     byId("side").append(this.card);
     byId("main").append(this.editor);
-    byId("shortcuts").append(html("div", { class: "stack" }, html("h2", {}, playWords.actionKeys), shortcutList(playWords.help)));
   }
 
   /** @param {boolean} hasClients */
@@ -55,7 +60,7 @@ class ScenarioPanel {
    */
   draw(page, outcome) {
     const { session, list } = this;
-    const { run, player, revision } = page;
+    const { run, time, revision } = page;
     const hasClients = run.clients.nodes.length > 0;
     this.drawSyntax(hasClients);
     this.card.hidden = session.todo !== "";
@@ -65,14 +70,14 @@ class ScenarioPanel {
       say(run.verdict ? playWords.fails : playWords.passes, { time: seconds(run.stop) }),
       html("span", {}, say(playWords.identity, { seed: outcome.header.seed, hash: outcome.hash })),
     ]);
-    /** @type {(action: Action) => number} An action with a trigger fires later than it is due, or waits until the end. */
+    /** @type {(action: ScenarioAction) => number} An action with a trigger fires later than it is due, or waits until the end. */
     const timeOf = ({ at_us, due_us, pending }) => at_us ?? (pending ? Math.max(due_us, run.end) : due_us);
     const actions = [...outcome.actions].sort((one, other) => timeOf(one) - timeOf(other));
-    const past = actions.filter((action) => timeOf(action) <= player.time).length;
+    const past = actions.filter((action) => timeOf(action) <= time).length;
     const hint = hasClients ? playWords.noOperations : playWords.noActions;
     const isNew = render(list, [revision, past], () => (actions.length === 0 ? [html("li", { class: "hint" }, hint)] : actions.map((action, place) =>
       html("li", { "data-future": place >= past },
-        html("button", { type: "button", class: "item", click: () => page.seek(timeOf(action) + REACTION_TIME) },
+        html("button", { type: "button", class: "item", click: () => page.dispatch({ type: "seek", time: timeOf(action) + REACTION_TIME }) },
           html("small", {}, seconds(timeOf(action))),
           html("span", {}, html("code", {}, action.what),
             action.leader === null ? "" : html("small", {}, ` (S${action.leader})`),

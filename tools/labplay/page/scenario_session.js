@@ -1,12 +1,26 @@
 // A session with a scenario. It owns the scenario's text, and has it executed anew after every edit and every build.
-"use strict";
+import { reducedMotion } from "../../lab/src/picture/page/dom.js";
+import { ROLES } from "../../lab/src/picture/page/model/file.js";
+import { REACTION_TIME } from "../../lab/src/picture/page/model/network.js";
+import { TracedRun } from "../../lab/src/picture/page/model/traced_run.js";
+import { Page, fragment } from "../../lab/src/picture/page/page.js";
+import { say, seconds } from "../../lab/src/picture/page/words.js";
+import { ACTION_KEYS, Controls, linkAction } from "./controls.js";
+import { findLackOfProgress } from "./progress.js";
+import { DURATION_MAX, actionsAfter, withAction, withRoomAfter, withoutActions } from "./scenario.js";
+import { ScenarioPanel } from "./scenario_panel.js";
+import { Session, request } from "./session.js";
+import { playWords } from "./words.js";
+/** @import { Outcome, ScenarioAction } from "../../lab/src/picture/page/model/file.js" */
+/** @import { Status } from "../../lab/src/picture/page/panels/header.js" */
+/** @import { About } from "./session.js" */
 
 /** @typedef {{text: string, time: number}} Revision */
 
 /** The number of undo and redo steps that survive a reload. Browsers limit their storage. */
 const STORED_REVISIONS = 15;
 
-class ScenarioSession extends Session {
+export class ScenarioSession extends Session {
   text = "";
   /** @type {string | null} The text that the server last supplied. */
   original = null;
@@ -20,6 +34,9 @@ class ScenarioSession extends Session {
   lackOfProgress = null;
   /** @type {{text: string, result: Promise<string>, isDone: boolean} | null} See `prefetch`. */
   prefetched = null;
+  /** The number of later actions that the last edit has discarded. */
+  discarded = 0;
+  keys = ACTION_KEYS;
   controls = new Controls(this);
   panel = new ScenarioPanel(this);
 
@@ -35,6 +52,11 @@ class ScenarioSession extends Session {
     } catch {
       // Storage is disabled; see `store`.
     }
+  }
+
+  /** @returns {Status} */
+  get status() {
+    return { ...super.status, scenario: this.name };
   }
 
   /** Keeps the work across a reload. If the browser does not allow that, it asks before leaving instead. */
@@ -57,7 +79,7 @@ class ScenarioSession extends Session {
   get canAct() {
     const { page } = this;
     if (!page || this.todo) return false;
-    return page.player.time < page.run.stop || !(page.run.verdict ?? page.run.fired.some(({ verb }) => verb === "finish"));
+    return page.time < page.run.stop || !(page.run.verdict ?? page.run.fired.some(({ verb }) => verb === "finish"));
   }
 
   /** An edited file replaces the page's text, and Undo brings that back. */
@@ -85,6 +107,7 @@ class ScenarioSession extends Session {
       editor.togglePopover(Boolean(outcome.error));
     }
     if (outcome.error) return false;
+    if (text !== this.text) this.discarded = 0;
     this.text = text;
     this.show(outcome, time);
     return true;
@@ -96,12 +119,14 @@ class ScenarioSession extends Session {
    */
   show(outcome, time) {
     if (!outcome.trace) throw new Error(outcome.failure?.report);
-    const [own, wasExample] = [new Run(outcome.trace, outcome), this.todo !== ""];
+    const { sources } = this;
+    const own = new TracedRun(outcome.trace, { scenario: outcome, sources });
+    const wasExample = this.todo !== "";
     const hasLeader = own.stretches.flat().some(({ role }) => ROLES[role] === "leader");
     /** @type {Outcome | false} */
     const example = outcome.not_started && !hasLeader && !outcome.header.clients && Reflect.get(globalThis, "RECORDINGS")?.election;
     this.todo = (example && outcome.failure?.summary) || "";
-    const run = example ? new Run(example.trace, example) : own;
+    const run = example ? new TracedRun(example.trace, { scenario: example, sources }) : own;
     this.lackOfProgress = findLackOfProgress(run);
     // After a reload, the URL has the moment to return to.
     const startsOver = this.page ? wasExample !== Boolean(example) : !fragment().has("view");
@@ -116,7 +141,7 @@ class ScenarioSession extends Session {
    * @param {number} [time]
    */
   async edit(text, time) {
-    const before = { text: this.text, time: this.page?.player.time ?? 0 };
+    const before = { text: this.text, time: this.page?.time ?? 0 };
     if (!(await this.execute(text, time))) return false;
     if (before.text) this.undoStack.push(before);
     this.redoStack.length = 0;
@@ -140,10 +165,10 @@ class ScenarioSession extends Session {
     this.enqueue(async () => {
       const { page } = this;
       if (!page?.run.scenario || !this.canAct) return;
-      const { run: { scenario }, player: { time } } = page;
+      const { run: { scenario }, time } = page;
       // The controls must stay with this server, even if it is about to lose its leadership.
-      page.view.node = page.node;
-      await this.edit(withAction(this.text, scenario, time, describe(scenario, page)), time + REACTION_TIME);
+      page.dispatch({ type: "node", node: page.node });
+      if (await this.edit(withAction(this.text, scenario, time, describe(scenario, page)), time + REACTION_TIME)) this.discarded = actionsAfter(scenario, time).length;
     });
   }
 
@@ -154,13 +179,13 @@ class ScenarioSession extends Session {
   prefetch(action) {
     const { page } = this;
     if (!page?.run.scenario || page.player.isPlaying || this.prefetched?.isDone === false) return;
-    const text = withAction(this.text, page.run.scenario, page.player.time, action);
+    const text = withAction(this.text, page.run.scenario, page.time, action);
     const prefetched = { text, result: request("run", { body: text }), isDone: false };
     this.prefetched = prefetched;
     Promise.allSettled([prefetched.result]).then(() => (prefetched.isDone = true));
   }
 
-  /** @param {Action} action */
+  /** @param {ScenarioAction} action */
   remove({ text, line }) {
     this.enqueue(async () => {
       // A removal that was still pending may have moved the action up.
@@ -178,8 +203,8 @@ class ScenarioSession extends Session {
     this.enqueue(async () => {
       const revision = from.at(-1);
       if (!revision || !this.page) return;
-      this.page.player.pause();
-      const current = { text: this.text, time: this.page.player.time };
+      this.page.player.stop();
+      const current = { text: this.text, time: this.page.time };
       await this.execute(revision.text, revision.time);
       from.pop();
       to.push(current);
@@ -190,7 +215,7 @@ class ScenarioSession extends Session {
     const { page } = this;
     if (!page || !this.canAct || page.run.end >= DURATION_MAX) return false;
     this.enqueue(async () => {
-      await this.execute(withRoomAfter(this.text, /** @type {Outcome} */ (page.run.scenario), page.player.time));
+      await this.execute(withRoomAfter(this.text, /** @type {Outcome} */ (page.run.scenario), page.time));
       page.togglePlayback();
     });
     return true;
@@ -201,10 +226,7 @@ class ScenarioSession extends Session {
    * @param {number} other
    */
   toggleLink(one, other) {
-    this.act((_, { run, player }) => {
-      const servers = run.cluster.serversAt(player.moment);
-      return linkAction([...servers, ...run.clients.at(player.moment)][one - 1], servers[other - 1]);
-    });
+    this.act((_, { state: { servers, clients } }) => linkAction([...servers, ...clients][one - 1], servers[other - 1]));
   }
 
   /**
@@ -220,21 +242,22 @@ class ScenarioSession extends Session {
     if (this.todo) notices.push({ tone: "", title: playWords.example, text: playWords.writeFirst, output: this.todo });
     if (this.lackOfProgress) {
       const { from, to, symptom } = this.lackOfProgress;
-      notices.push({ tone: "warning", title: say(playWords.noProgress, { from: seconds(from), to: seconds(to) }), text: symptom, time: from });
+      const link = { label: playWords.show, click: () => this.page?.dispatch({ type: "seek", time: from }) };
+      notices.push({ tone: "warning", title: say(playWords.noProgress, { from: seconds(from), to: seconds(to) }), text: symptom, link });
+    }
+    if (this.discarded > 0) {
+      const link = { label: playWords.restore, click: () => this.restore(this.undoStack, this.redoStack) };
+      notices.push({ tone: "", title: say(playWords.discarded, { count: this.discarded }), link });
     }
     return notices;
   }
 
-  /**
-   * @param {Page} page
-   * @param {Server[]} servers
-   */
-  draw(page, servers) {
+  /** @param {Page} page */
+  draw(page) {
     const outcome = /** @type {Outcome} */ (page.run.scenario);
     // The page first draws from its constructor.
     this.page = page;
-    if (render(byId("title"), this.name, () => [this.name])) document.title = `${this.name} – raftlab`;
-    this.controls.draw(page, servers, outcome);
+    this.controls.draw(page, outcome);
     this.panel.draw(page, outcome);
   }
 }

@@ -1,17 +1,13 @@
 // The UI text that only `cargo lab play` needs, in both languages.
-"use strict";
+import { localized } from "../../lab/src/picture/page/words.js";
 
-const playWords = {
-  yourCode: localized("your code", "你的代码"),
-  running: localized("Running: {code}", "运行中：{code}"),
-  building: localized("Building: {code}", "构建中：{code}"),
-  broken: localized("Build failed: {code}", "构建失败：{code}"),
-  recorded: localized("Recorded run. Its line numbers may not match your files.", "已录制的运行，行号可能与你的文件不符。"),
-  disconnected: localized("Reconnecting…", "正在重新连接……"),
+export const playWords = {
   unreachable: localized("cargo lab play is not responding.", "cargo lab play 没有响应。"),
   keepsTrying: localized(
     "This page reconnects by itself. If you have quit the command, Save still works.",
     "本页会自动重连。即使命令已退出，仍然可以保存。"),
+  restarted: localized("cargo lab play has been restarted.", "cargo lab play 已重新启动。"),
+  openNewAddress: localized("Open the new address that it has printed. Save still works here.", "请打开它新打印的地址。这里仍然可以保存。"),
   didNotRun: localized("The run did not finish.", "运行没有完成。"),
   notBuilt: localized("Your code could not be built or run.", "你的代码无法构建或运行。"),
   previousBuild: localized("The page shows the previous build.", "页面显示的是上一次构建。"),
@@ -24,6 +20,9 @@ const playWords = {
   show: localized("Show", "查看"),
 
   hint: localized("Click a server, a message or a link.", "点击服务器、消息或链路。"),
+  branchHint: localized("An action here discards the later ones.", "在这里操作会丢弃之后的操作。"),
+  discarded: localized("Later actions discarded: {count}.", "已丢弃之后的操作：{count} 个。"),
+  restore: localized("Restore them", "恢复它们"),
   command: localized("Command", "命令"),
   commandFor: localized("Command for {name} (optional)", "给 {name} 的命令（可选）"),
   onlyLeader: localized("Only a leader takes commands", "只有领导者接受命令"),
@@ -69,17 +68,15 @@ const playWords = {
   fails: localized("Fails at {time}", "在 {time} 失败"),
   passes: localized("No violation in {time}", "{time} 内没有违规"),
   identity: localized("seed {seed}, hash {hash}", "种子 {seed}，哈希 {hash}"),
-  actionKeys: localized("In the cluster view", "在集群视图中"),
-
-  help: [
-    ["s", localized("submit a command", "发送命令")],
-    ["c", localized("crash or restart", "崩溃或重启")],
-    ["p", localized("pause or resume the server", "暂停或继续服务器")],
-    ["i", localized("isolate or reconnect", "隔离或重连")],
-    ["t", localized("time out", "超时")],
-    ["h", localized("heal all links", "恢复所有链路")],
-    ["z y", localized("undo, redo", "撤销，重做")],
-  ],
+  help: {
+    submit: localized("submit a command", "发送命令"),
+    crash: localized("crash or restart the server", "使服务器崩溃或重启"),
+    pause: localized("pause or resume it", "暂停或继续服务器"),
+    isolate: localized("isolate or reconnect it", "隔离或重连"),
+    timeout: localized("make it time out", "使它超时"),
+    heal: localized("heal all links", "恢复所有链路"),
+    undo: localized("undo, redo", "撤销，重做"),
+  },
   /** With either `raft` or `service`, these lines are a valid scenario, which a test runs. */
   examples: {
     settings: [

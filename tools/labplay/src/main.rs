@@ -32,7 +32,7 @@ use lab::kit::Kit;
 use lab::run::scenario::Runner;
 use lab::run::traces::PackedTrace;
 use lab::terminal::{interrupt, put};
-use lab::{Error, commands, os, students};
+use lab::{Error, commands, os, picture, students};
 
 use self::builds::{Build, Builds, Product, Task};
 use self::routes::{Scenario, Session, Site};
@@ -95,7 +95,9 @@ fn serve(arguments: &Arguments) -> Result<(), Error> {
         return Err(Error::Usage(format!("{}, {mistake}", file.display())));
     }
 
-    let what = if !arguments.no_open && os::open_url(&url) { "opening" } else { "the cluster is at" };
+    let redirection =
+        if arguments.no_open { None } else { os::Redirection::open(&url, &picture::folder(&site.kit)) };
+    let what = if redirection.is_some() { "opening" } else { "the cluster is at" };
     let how_to_quit = if interrupt::is_background_job() { "" } else { "press Ctrl-C to quit\n" };
     put(format_args!("{what} {url}\n{how_to_quit}"));
     while !interrupt::requested() && site.builds.update_if_polled(&site.kit).is_ok() {

@@ -16,18 +16,8 @@ use crate::builds::{Builds, Product};
 /// The maximum size of a scenario, in bytes. The runner enforces a lower limit.
 pub(crate) const SCENARIO_MAX: u64 = 1 << 20;
 
-/// The files in `page/`, in dependency order.
-const PAGE_FILES: [&str; 9] = [
-    "play.css",
-    "words.js",
-    "scenario.js",
-    "progress.js",
-    "controls.js",
-    "scenario_panel.js",
-    "session.js",
-    "scenario_session.js",
-    "main.js",
-];
+const ENTRY: &str = "tools/labplay/page/main.js";
+const STYLE: &str = "tools/labplay/page/play.css";
 
 /// The book's recording of an election, which plays until the student's code can hold one. A course may remove it.
 const EXAMPLE: &str = "handouts/src/animations/election.js";
@@ -133,9 +123,8 @@ impl Site {
     }
 
     fn page(&self) -> Result<String, Error> {
-        let example = Some(self.kit.root().join(EXAMPLE)).filter(|file| file.exists());
-        let files = PAGE_FILES.map(|name| self.kit.root().join("tools/labplay/page").join(name));
-        picture::served_page(&self.kit, example.into_iter().chain(files))
+        let has_example = self.kit.root().join(EXAMPLE).exists();
+        picture::served_page(&self.kit, ENTRY, if has_example { &[STYLE, EXAMPLE] } else { &[STYLE] })
     }
 
     /// The first mistake in a scenario. Only the runner can parse it, so this needs a successful build.

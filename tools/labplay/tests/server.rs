@@ -4,6 +4,7 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -36,9 +37,10 @@ fn save(kit: &TempDir, code: &str) {
     fs::rename(kit.path().join("draft"), kit.path().join("labraft/src/raft.rs")).unwrap();
 }
 
+/// Its browser is a script that writes its arguments to the file `opened`.
 fn labplay(kit: &TempDir) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_labplay"));
-    command.current_dir(kit).arg("--no-open").env("NO_COLOR", "1");
+    command.current_dir(kit).env("BROWSER", format!("{PACKAGE}/tests/mock-browser")).env("NO_COLOR", "1");
     command.env("CARGO", format!("{PACKAGE}/tests/mock-cargo")).env_remove("CARGO_TARGET_DIR");
     command
 }
@@ -267,4 +269,21 @@ fn ctrl_c_ends_a_build() {
     save(&server.kit, "// hang");
     server.get("build");
     server.assert_clean_exit();
+}
+
+#[test]
+fn the_browser_gets_a_private_file_instead_of_the_token() {
+    let mut server = Server::start("");
+    let read = || fs::read_to_string(server.kit.path().join("opened")).ok();
+    let arguments = wait_for(|| read().filter(|text| text.ends_with('\n')));
+    assert!(!arguments.contains(&server.token), "{arguments}");
+
+    let file = Path::new(arguments.trim_end());
+    assert_eq!(fs::metadata(file).unwrap().permissions().mode() & 0o077, 0);
+    let url = format!("url=http://{}/{}/", server.host, server.token);
+    assert!(fs::read_to_string(file).unwrap().contains(&url));
+
+    kill_process(Pid::from_child(&server.process), Signal::INT).unwrap();
+    wait_for(|| server.process.try_wait().unwrap());
+    assert!(!file.exists());
 }

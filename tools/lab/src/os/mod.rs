@@ -13,7 +13,7 @@ pub(crate) mod zip;
 
 use std::hash::BuildHasher;
 
-pub use self::browser::open_url;
+pub use self::browser::Redirection;
 pub use self::exec::exec;
 
 /// Returns a random token that no other program can guess or print by accident.

@@ -4,12 +4,13 @@
 //! `drawing/` draws static diagrams by the same rules, and `theme.rs` defines the sizes and colours for both.
 
 mod drawing;
+mod modules;
 mod page;
 mod scale;
 mod shiviz;
 mod theme;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use labtrace::Run;
 
@@ -21,7 +22,7 @@ use crate::run::traces::{PackedTrace, file_name};
 use crate::terminal::put;
 
 pub use self::drawing::draw;
-pub use self::page::{embedded, page, served_page};
+pub use self::page::{embedded, modules_of, page, served_page};
 pub(crate) use self::shiviz::shiviz;
 pub use self::theme::Theme;
 
@@ -47,12 +48,17 @@ pub(crate) fn show(
 ///
 /// If it cannot be written.
 pub fn write_page(kit: &Kit, name: &str, page: &str, file: Option<&Path>, open: bool) -> Result<(), Error> {
-    let default = kit.target().join("lab").join("pages").join(name);
+    let default = folder(kit).join(name);
     file.map_or_else(|| disk::write(&default, page), |file| Output::Page.write(file, page))?;
     let file = file.unwrap_or(&default);
     let what = if open && browser::open(file) { "opening" } else { "the diagram is in" };
     put(format_args!("{what} {}\n", file.display()));
     Ok(())
+}
+
+/// The folder for pages that are opened in a browser.
+pub fn folder(kit: &Kit) -> PathBuf {
+    kit.target().join("lab").join("pages")
 }
 
 /// The file name of a run's page.

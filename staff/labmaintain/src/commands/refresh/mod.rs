@@ -9,6 +9,7 @@
 
 mod help;
 mod hints;
+mod player;
 mod recordings;
 mod sources;
 mod student;
@@ -86,6 +87,7 @@ pub(super) fn run(
         help::write(kit, cli)?;
         put(format_args!("page     {}\n", help::NAME));
     }
+    player::write(kit)?;
     let mut student = Student::new(catalog, kit);
     for recording in recordings.iter().filter(|one| !arguments.quick && is_meant(one.name())) {
         stop_if_asked()?;

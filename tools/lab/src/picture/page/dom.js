@@ -1,7 +1,9 @@
 // Builds elements. Strings always become text nodes, so nothing that a student's code prints is parsed as HTML.
-"use strict";
+import { IS_CHINESE, say, words } from "./words.js";
 
 /** @typedef {Record<string, string | number | boolean | ((event: Event) => unknown)>} Attributes */
+
+export const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
 /** Icons, as paths on a 24 × 24 grid. */
 const ICONS = {
@@ -23,7 +25,7 @@ const ICONS = {
  * @param {E} element
  * @param {Attributes} attributes
  */
-function set(element, attributes) {
+export function set(element, attributes) {
   for (const [name, value] of Object.entries(attributes)) {
     if (typeof value === "function") element.addEventListener(name, value);
     else if (typeof value === "boolean") element.toggleAttribute(name, value);
@@ -39,24 +41,24 @@ function set(element, attributes) {
  * @param {Attributes} attributes
  * @param {(Node | string)[]} children
  */
-function html(tag, attributes = {}, ...children) {
+export function html(tag, attributes = {}, ...children) {
   const element = document.createElement(tag);
   element.append(...children);
   return set(element, attributes);
 }
 
 /** @type {(tag: string, attributes?: Attributes, ...children: (Node | string)[]) => SVGElement} */
-const svg = (tag, attributes = {}, ...children) => {
+export const svg = (tag, attributes = {}, ...children) => {
   const element = document.createElementNS("http://www.w3.org/2000/svg", tag);
   element.append(...children);
   return set(element, attributes);
 };
 
 /** @type {(label: Node | string, click: () => unknown, attributes?: Attributes) => HTMLButtonElement} */
-const button = (label, click, attributes = {}) => html("button", { type: "button", click, ...attributes }, label);
+export const button = (label, click, attributes = {}) => html("button", { type: "button", click, ...attributes }, label);
 
 /** @type {(icon: keyof typeof ICONS, label: string, click: () => unknown) => HTMLButtonElement} */
-const iconButton = (icon, label, click) => {
+export const iconButton = (icon, label, click) => {
   const picture = svg("svg", { viewBox: "0 0 24 24" }, svg("path", { d: ICONS[icon] }));
   return button(picture, click, { class: `round ${icon}-button`, "aria-label": label, title: label });
 };
@@ -66,7 +68,7 @@ const iconButton = (icon, label, click) => {
  * @param {string} name
  * @param {(direction: number, index: number) => {label: string, key: string, isPossible: boolean, click: () => unknown}} describe
  */
-const stepButtons = (name, describe) => {
+export const stepButtons = (name, describe) => {
   const [back, forward] = [-1, 1].map((direction, index) => {
     const { label, key, isPossible, click } = describe(direction, index);
     const control = iconButton(direction < 0 ? "left" : "right", label, click);
@@ -77,17 +79,17 @@ const stepButtons = (name, describe) => {
 };
 
 /** @param {string} id */
-const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
+export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
 /** @param {string} id */
-const field = (id) => /** @type {HTMLInputElement} */ (byId(id));
+export const field = (id) => /** @type {HTMLInputElement} */ (byId(id));
 
 /**
  * Scrolls a list just enough to show an item. `scrollIntoView` would also scroll the page.
  * @param {Element} list
  * @param {Element | null} item
  */
-function scrollToItem(list, item) {
+export function scrollToItem(list, item) {
   if (!item) return;
   const [outer, inner] = [list.getBoundingClientRect(), item.getBoundingClientRect()];
   list.scrollTop += Math.min(inner.top - outer.top, Math.max(inner.bottom - outer.bottom, 0));
@@ -103,7 +105,7 @@ const renderedFrom = new WeakMap();
  * @param {unknown} inputs
  * @param {() => (Node | string)[]} build
  */
-function render(parent, inputs, build) {
+export function render(parent, inputs, build) {
   const key = JSON.stringify(inputs);
   if (renderedFrom.get(parent) === key) return false;
   renderedFrom.set(parent, key);
@@ -112,4 +114,14 @@ function render(parent, inputs, build) {
   parent.replaceChildren(...build());
   if (focused >= 0) (buttons()[focused] ?? buttons().at(-1))?.focus({ preventScroll: true });
   return true;
+}
+
+/** @param {string} text with code between backticks */
+export const withCode = (text) => text.split("`").map((part, place) => (place % 2 === 1 ? html("code", {}, part) : part));
+
+/** Fills in the text of `page.html`. */
+export function localizePage() {
+  document.documentElement.lang = IS_CHINESE ? "zh-CN" : "en";
+  for (const element of document.querySelectorAll("[data-words]")) element.textContent = Reflect.get(words, element.getAttribute("data-words") ?? "");
+  for (const element of document.querySelectorAll("[data-label]")) element.ariaLabel = Reflect.get(words, element.getAttribute("data-label") ?? "");
 }

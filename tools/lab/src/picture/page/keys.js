@@ -1,106 +1,116 @@
-// Stepping through a run, and the keyboard shortcuts.
-"use strict";
-
-const FAULTS = [KIND.CRASHED, KIND.STARTED, KIND.FAULT, KIND.NETWORK, KIND.LOST, KIND.STALLED];
-
-/** @type {Record<string, (run: Run, event: number, from: number) => boolean>} The events at which each unit stops. */
-const UNITS = {
-  event: () => true,
-  message: (run, event) => run.kind[event] === KIND.RECEIVED || run.kind[event] === KIND.LOST,
-  change: (run, event) => run.firstChange[event] > 0,
-  fault: (run, event) => FAULTS.includes(run.kind[event]),
-  check: (run, event) => run.kind[event] === KIND.CHECKED || event === run.violation,
-  faultOrCheck: (...position) => UNITS.fault(...position) || UNITS.check(...position),
-  effect: (run, event, from) => run.cause[event] === from,
-};
+// The keyboard shortcuts: one table, from which the help is also drawn.
+import { byId, field, html } from "./dom.js";
+import { locationOf, positionOf } from "./model/selection.js";
+import { stepBy } from "./stepping.js";
+import { words } from "./words.js";
+/** @import { UserAction } from "./model/actions.js" */
+/** @import { Page } from "./page.js" */
 
 /**
- * @param {Page} page
- * @param {number} direction 1 or -1
+ * @typedef {object} Binding
+ * @property {string[]} keys Such as `x`, `Shift+x` or `Control+ArrowLeft`.
+ * @property {string} help
+ * @property {(page: Page, index: number) => unknown} press `index` is that of the key.
  */
-function step(page, direction, unit = field("unit").value) {
-  const { run, view, player: { time, moment } } = page;
-  if (unit === "round") {
-    const steps = run.network.steps();
-    return page.seek((direction > 0 ? steps.find((one) => one > time) : steps.findLast((one) => one < time)) ?? time);
-  }
-  const from = view.event ?? moment.event + Number(direction < 0);
-  for (let event = from + direction; event >= 0 && event < run.length; event += direction) {
-    if (UNITS[unit](run, event, from) && view.isShown(event)) return page.choose(event);
-  }
+
+/** @type {(action: (direction: number) => UserAction) => Binding["press"]} For a pair of keys, of which the first goes backwards. */
+const backOrForth = (action) => (page, index) => page.dispatch(action(index === 0 ? -1 : 1));
+
+/** @type {(unit?: string) => Binding["press"]} */
+const stepping = (unit) => (page, index) => stepBy(page, index === 0 ? -1 : 1, unit);
+
+/** @type {(page: Page, selector: string) => void} Focuses a control of the event list. */
+function focusFilter(page, selector) {
+  page.dispatch({ type: "tab", tab: "events" });
+  const control = /** @type {HTMLElement} */ (document.querySelector(selector));
+  control.closest("details")?.setAttribute("open", "");
+  control.focus();
+}
+
+/** @type {Binding[]} */
+const KEYS = [
+  { keys: [",", "."], help: words.help.into, press: backOrForth((direction) => ({ type: "nextStep", kind: "into", direction })) },
+  { keys: ["<", ">"], help: words.help.over, press: backOrForth((direction) => ({ type: "nextStep", kind: "over", direction })) },
+  { keys: ["u", "o"], help: words.help.out, press: backOrForth((direction) => ({ type: "nextStep", kind: "out", direction })) },
+  { keys: ["w"], help: words.help.trigger, press: (page) => {
+    const position = page.run.steps.triggerOf(positionOf(page.selection));
+    if (position) page.dispatch({ type: "step", position });
+  } },
+  { keys: ["g"], help: words.help.find, press: () => byId("find").focus() },
+  { keys: ["r"], help: words.help.hits, press: (page) => page.dispatch({ type: "listHits", location: locationOf(page.run, page.selection) }) },
+  { keys: ["a", "d"], help: words.help.hit, press: backOrForth((direction) => ({ type: "nextHit", direction, isOnSameNode: false })) },
+  { keys: ["Shift+a", "Shift+d"], help: words.help.ownHit, press: backOrForth((direction) => ({ type: "nextHit", direction, isOnSameNode: true })) },
+  { keys: ["Space", "k"], help: words.help.play, press: (page) => page.togglePlayback() },
+  { keys: ["v"], help: words.help.view, press: (page) => page.dispatch({ type: "mode", mode: page.selection.mode === "cluster" ? "diagram" : "cluster" }) },
+  { keys: [..."0123456789"], help: words.help.node, press: (page, index) => byId("nodes").querySelectorAll("button")[index]?.click() },
+  { keys: ["ArrowLeft", "ArrowRight"], help: words.help.unit, press: stepping() },
+  { keys: ["Shift+ArrowLeft", "Shift+ArrowRight"], help: words.help.message, press: stepping("message") },
+  { keys: ["Control+ArrowLeft", "Control+ArrowRight"], help: words.help.change, press: stepping("change") },
+  { keys: ["p", "n"], help: words.help.fault, press: stepping("faultOrCheck") },
+  { keys: ["x"], help: words.help.failure, press: (page) => page.dispatch({ type: "failure" }) },
+  { keys: ["Shift+x"], help: words.help.code, press: (page) => page.dispatch({ type: "failure", opensCode: true }) },
+  { keys: ["c"], help: words.help.cause, press: (page) => page.dispatch({ type: "event", event: page.run.cause[page.selection.event ?? -1] }) },
+  { keys: ["e"], help: words.help.effect, press: (page) => stepBy(page, 1, "effect") },
+  { keys: ["+", "=", "-"], help: words.help.zoom, press: (page, index) => page.diagram.zoom(index < 2 ? 0.5 : 2) },
+  { keys: ["*"], help: words.help.fit, press: (page) => page.diagram.zoom(Infinity) },
+  { keys: ["[", "]"], help: words.help.pan, press: (page, index) => page.diagram.pan(index === 0 ? -0.25 : 0.25) },
+  { keys: ["i"], help: words.help.index, press: (page) => focusFilter(page, "#index") },
+  { keys: ["/"], help: words.help.search, press: (page) => focusFilter(page, "#search") },
+  { keys: ["f"], help: words.help.filter, press: (page) => focusFilter(page, page.run.servers > 0 ? "#classes input" : "#lostOnly") },
+  { keys: ["l"], help: words.help.list, press: (page) => focusFilter(page, "#events") },
+  { keys: ["Escape"], help: words.help.back, press: (page) => page.dispatch({ type: "back" }) },
+  { keys: ["?"], help: words.help.help, press: () => byId("help").showPopover() },
+];
+
+/**
+ * A key with the modifiers that tell it from others. Whether a symbol needs Shift depends on the layout.
+ * @param {KeyboardEvent} event
+ */
+function nameOfKey({ key, shiftKey, ctrlKey, altKey, metaKey }) {
+  const isArrow = key.startsWith("Arrow");
+  // macOS reserves Control with an arrow. Elsewhere, Alt with an arrow leaves the page.
+  if (altKey && isArrow && navigator.userAgent.includes("Macintosh")) return `Control+${key}`;
+  if (altKey || metaKey) return "";
+  const name = key === " " ? "Space" : key.length === 1 ? key.toLowerCase() : key;
+  return `${ctrlKey ? "Control+" : ""}${shiftKey && (isArrow || /^[a-z]$/.test(name)) ? "Shift+" : ""}${name}`;
+}
+
+/** @param {string[]} keys */
+function keyCaps(keys) {
+  const caps = keys.length > 3 ? [keys[0], "…", keys.at(-1) ?? ""] : [...new Set(keys.flatMap((key) => key.split(/\+(?=.)/)))];
+  return caps.map((cap) => html("kbd", {}, { ArrowLeft: "←", ArrowRight: "→", Control: "Ctrl", Escape: "Esc" }[cap] ?? cap));
 }
 
 /** @param {Page} page */
-function listenToKeys(page) {
+export function listenToKeys(page) {
+  const table = [...KEYS, ...(page.host.keys ?? [])];
+  /** @type {Map<string, () => unknown>} */
+  const bound = new Map();
+  for (const { keys, press } of table) {
+    for (const [index, key] of keys.entries()) {
+      if (bound.has(key)) throw new Error(`the key ${key} has two meanings`);
+      bound.set(key, () => press(page, index));
+    }
+  }
+  const rows = [...table, { keys: ["Shift"], help: words.help.compare }];
+  byId("shortcuts").append(...rows.map(({ keys, help }) => html("div", {}, html("dt", {}, ...keyCaps(keys)), html("dd", {}, help))));
+
   // Space activates a control only if the keyboard focused it. After a click on Crash, it must not restart the server.
   let isTabbing = false;
   addEventListener("pointerdown", () => (isTabbing = false));
   addEventListener("keydown", (event) => {
-    const { key, ctrlKey, shiftKey } = event;
     const target = /** @type {HTMLElement} */ (event.target);
+    const key = nameOfKey(event);
     isTabbing ||= key === "Tab";
-    // macOS reserves Ctrl with an arrow. Elsewhere, Alt with an arrow leaves the page.
-    const isOptionArrow = event.altKey && key.startsWith("Arrow") && navigator.userAgent.includes("Macintosh");
-    if ((event.altKey && !isOptionArrow) || event.metaKey || document.querySelector(":popover-open")) return;
+    if (document.querySelector(":popover-open")) return;
     if (target.matches("input:not([type=range], [type=checkbox]), textarea, select")) return key === "Escape" && target.blur();
-    // These keys scroll a listing.
-    if (target.matches("pre") && (key === " " || key.startsWith("Arrow"))) return;
-    const isInList = target.id === "events";
-    const direction = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: isInList ? -1 : 0, ArrowDown: isInList ? 1 : 0 }[key];
-    const shortcut = field("singleKeys").checked && !ctrlKey && shortcutFor(page, key.toLowerCase(), shiftKey);
-    if (direction && shiftKey && page.mode === "cluster") page.seek(page.player.time + (direction * page.run.network.latency) / 2);
-    else if (direction) step(page, direction, isInList ? "event" : shiftKey ? "message" : ctrlKey || isOptionArrow ? "change" : undefined);
-    else if (key === " " && !target.matches(isTabbing ? "button, summary, [type=checkbox]" : "[type=checkbox]")) page.togglePlayback();
-    else if (key === "Escape") page.deselect();
-    else if (shortcut) shortcut();
-    else return;
+    const scrollsListing = target.matches("pre") && (key === "Space" || event.key.startsWith("Arrow"));
+    const activatesControl = key === "Space" && target.matches(isTabbing ? "button, summary, [type=checkbox]" : "[type=checkbox]");
+    const isDisabled = event.key.length === 1 && key !== "Space" && !field("singleKeys").checked;
+    if (scrollsListing || activatesControl || isDisabled || !bound.has(key)) return;
     event.preventDefault();
+    bound.get(key)?.();
   });
   // Firefox activates a button when Space is released.
   addEventListener("keyup", (event) => event.key === " " && !isTabbing && event.target instanceof HTMLButtonElement && event.preventDefault());
-}
-
-/**
- * In the cluster view, the buttons' shortcuts take precedence; in the diagram, navigation does.
- * @param {Page} page
- * @param {string} key
- * @param {boolean} hasShift
- */
-function shortcutFor(page, key, hasShift) {
-  const { run, view, diagram } = page;
-  /** @param {string} selector */
-  const focus = (selector) => {
-    page.sidebar.open("events");
-    const control = /** @type {HTMLElement} */ (document.querySelector(selector));
-    control.closest("details")?.setAttribute("open", "");
-    control.focus();
-  };
-  const navigate = {
-    k: () => page.togglePlayback(),
-    v: () => page.switchTo(page.mode === "cluster" ? "diagram" : "cluster"),
-    x: () => (hasShift ? page.goToReportedCode() : page.goToFailure()),
-    g: () => byId("find").focus(),
-    a: () => page.hitList.step(-1, hasShift),
-    d: () => page.hitList.step(1, hasShift),
-    n: () => step(page, 1, "faultOrCheck"),
-    p: () => step(page, -1, "faultOrCheck"),
-    c: () => view.event !== null && run.cause[view.event] >= 0 && page.choose(run.cause[view.event]),
-    e: () => step(page, 1, "effect"),
-    "+": () => diagram.zoom(0.5),
-    "=": () => diagram.zoom(0.5),
-    "-": () => diagram.zoom(2),
-    0: () => diagram.zoom(Infinity),
-    "[": () => diagram.pan(-0.25),
-    "]": () => diagram.pan(0.25),
-    i: () => focus("#index"),
-    "/": () => focus("#search"),
-    f: () => focus(run.servers > 0 ? "#classes input" : "#lostOnly"),
-    l: () => focus("#events"),
-    "?": () => byId("help").showPopover(),
-  }[key];
-  /** @param {string} shortcut */
-  const buttonFor = (shortcut) => [...document.querySelectorAll("button")].find((one) => one.ariaKeyShortcuts === shortcut && one.checkVisibility());
-  const control = (hasShift && buttonFor(`Shift+${key}`)) || buttonFor(key);
-  const click = control && (() => control.click());
-  return page.mode === "cluster" ? click ?? navigate : navigate ?? click;
 }

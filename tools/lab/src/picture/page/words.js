@@ -1,13 +1,12 @@
 // All UI text, in both languages. Text from a run, such as a student's notes, comes from the trace file.
-"use strict";
 
 /** A chapter of the book has its own language. The page follows `#lang=` in its URL, or else the browser. */
-const IS_CHINESE = (document.documentElement.lang || new URLSearchParams(location.hash.slice(1)).get("lang") || navigator.language).startsWith("zh");
+export const IS_CHINESE = (document.documentElement.lang || new URLSearchParams(location.hash.slice(1)).get("lang") || navigator.language).startsWith("zh");
 
 /** @type {(english: string, chinese: string) => string} */
-const localized = (english, chinese) => (IS_CHINESE ? chinese : english);
+export const localized = (english, chinese) => (IS_CHINESE ? chinese : english);
 
-const words = {
+export const words = {
   // The cluster view.
   cluster: localized("Cluster", "集群"),
   follower: localized("follower", "跟随者"),
@@ -59,8 +58,17 @@ const words = {
   stepFault: localized("by fault", "按故障"),
   stepCheck: localized("by check", "按检查"),
 
-  // The verdict.
-  title: localized("{test}, seed {seed}", "{test}，种子 {seed}"),
+  // The header and the verdict.
+  yourCode: localized("your code", "你的代码"),
+  states: {
+    running: localized("Running: {code}", "运行中：{code}"),
+    building: localized("Building: {code}", "构建中：{code}"),
+    broken: localized("Build failed: {code}", "构建失败：{code}"),
+    recorded: localized("Recorded run. Its line numbers may not match your files.", "已录制的运行，行号可能与你的文件不符。"),
+    disconnected: localized("Reconnecting…", "正在重新连接……"),
+    expired: localized("Disconnected", "已断开"),
+  },
+  title: localized("{test}, seed {seed}{options}", "{test}，种子 {seed}{options}"),
   history: localized("History in {test}", "{test} 中的历史"),
   passed: localized("No check failed.", "没有检查失败。"),
   failed: localized("Failed at {time} ({class}) ", "在 {time} 失败（{class}）"),
@@ -152,7 +160,7 @@ const words = {
   withKey: localized("{label} (key: {key})", "{label}（按键：{key}）"),
   activation: localized("{node} at {time}", "{node}，{time}"),
   comma: localized(", ", "，"),
-  citedLine: localized("From the report: {text}", "来自报告：{text}"),
+  failedHere: localized("Where the run failed", "运行失败的位置"),
   stack: localized("Call stack", "调用栈"),
   closure: localized("closure in {name}", "{name} 中的闭包"),
   untraced: localized("(not traced)", "（未跟踪）"),
@@ -317,41 +325,41 @@ const words = {
   // The keyboard.
   keys: localized("Shortcuts", "按键"),
   singleKeys: localized("Enable single-key shortcuts", "单字母按键"),
-  help: [
-    [", .", localized("step into calls, backwards or forwards", "单步进入：反向，正向")],
-    ["< >", localized("step over calls, backwards or forwards", "单步跳过：反向，正向")],
-    ["u o", localized("step out of this call, backwards or forwards", "单步跳出：反向，正向")],
-    ["w", localized("go to the thread that spawned or woke this one", "转到创建或唤醒本线程的线程")],
-    ["g", localized("find a function or a file", "查找函数或文件")],
-    ["r", localized("list when the current line ran", "列出当前行的运行时刻")],
-    ["a d", localized("previous or next time that this line ran", "这一行的上一次和下一次运行")],
-    ["Shift a d", localized("the same, on the selected server", "同上，但只看所选的服务器")],
-    ["Space k", localized("play or pause", "播放或暂停")],
-    ["v", localized("switch between the cluster and the diagram", "在集群和时序图之间切换")],
-    ["0 … 6", localized("in the cluster, select a server", "在集群视图中选择服务器")],
-    ["← →", localized("step by the selected unit", "按所选单位步进")],
-    ["Shift ← →", localized("step by message; in the cluster, a small step", "按消息步进；在集群视图中为一小步")],
-    ["Ctrl ← →", localized("step by state change (Option on a Mac)", "按状态变化步进（Mac 上用 Option）")],
-    ["n p", localized("next or previous fault or check", "下一个和上一个故障或检查")],
-    ["x", localized("go to the failure", "转到失败处")],
-    ["Shift x", localized("go to the code that the report shows", "转到报告显示的代码")],
-    ["c e", localized("go to this event's cause, or its next effect", "该事件的起因，它的下一个后果")],
-    ["+ − 0", localized("zoom in, zoom out, show the whole run", "放大，缩小，整个运行")],
-    ["[ ]", localized("pan", "移动显示的部分")],
-    ["i", localized("follow a log index", "跟踪一个日志索引")],
-    ["/ f", localized("find, filter", "查找，选择显示内容")],
-    ["l", localized("go to the event list", "事件列表")],
-    ["Shift", localized("click a second event to compare the two", "点击另一个事件进行比较")],
-    ["Esc", localized("back", "返回")],
-    ["?", localized("show these shortcuts", "这些按键")],
-  ],
+  help: {
+    into: localized("step into calls, backwards or forwards", "单步进入：反向，正向"),
+    over: localized("step over calls, backwards or forwards", "单步跳过：反向，正向"),
+    out: localized("step out of this call, backwards or forwards", "单步跳出：反向，正向"),
+    trigger: localized("go to the thread that spawned or woke this one", "转到创建或唤醒本线程的线程"),
+    find: localized("find a function or a file", "查找函数或文件"),
+    hits: localized("list when the current line ran", "列出当前行的运行时刻"),
+    hit: localized("previous or next time that this line ran", "这一行的上一次和下一次运行"),
+    ownHit: localized("the same, on the selected server", "同上，但只看所选的服务器"),
+    play: localized("play or pause", "播放或暂停"),
+    view: localized("switch between the cluster and the diagram", "在集群和时序图之间切换"),
+    node: localized("select a server or a client", "选择服务器或客户端"),
+    unit: localized("step by the selected unit", "按所选单位步进"),
+    message: localized("step by message", "按消息步进"),
+    change: localized("step by state change (Option on a Mac)", "按状态变化步进（Mac 上用 Option）"),
+    fault: localized("previous or next fault or check", "上一个和下一个故障或检查"),
+    failure: localized("go to the failure", "转到失败处"),
+    code: localized("go to the code that the report shows", "转到报告显示的代码"),
+    cause: localized("go to this event's cause", "转到该事件的起因"),
+    effect: localized("go to its next effect", "转到它的下一个后果"),
+    zoom: localized("zoom in or out", "放大或缩小"),
+    fit: localized("show the whole run", "显示整个运行"),
+    pan: localized("pan", "移动显示的部分"),
+    index: localized("follow a log index", "跟踪一个日志索引"),
+    search: localized("find an event", "查找事件"),
+    filter: localized("filter the events", "筛选事件"),
+    list: localized("go to the event list", "事件列表"),
+    back: localized("back", "返回"),
+    help: localized("show these shortcuts", "这些按键"),
+    compare: localized("click a second event to compare the two", "点击另一个事件进行比较"),
+  },
 };
 
 /** @type {(text: string, values: Record<string, unknown>) => string} Substitutes values for the placeholders in braces. */
-const say = (text, values) => text.replace(/\{(\w+)\}/g, (whole, name) => String(values[name] ?? whole));
-
-/** @param {string} text with code between backticks */
-const withCode = (text) => text.split("`").map((part, place) => (place % 2 === 1 ? html("code", {}, part) : part));
+export const say = (text, values) => text.replace(/\{(\w+)\}/g, (whole, name) => String(values[name] ?? whole));
 
 /** @param {number} time in microseconds */
-const seconds = (time) => `${(time / 1e6).toFixed(3)} s`;
+export const seconds = (time) => `${(time / 1e6).toFixed(3)} s`;

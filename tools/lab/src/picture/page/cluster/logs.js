@@ -1,10 +1,16 @@
 // Draws the servers' logs as a table, with their commit indexes and the leader's view of each follower.
-"use strict";
+import { html, iconButton, render, set } from "../dom.js";
+import { leaderOf } from "../model/cluster.js";
+import { words } from "../words.js";
+import { legendItem, termColour } from "./ring.js";
+/** @import { Server } from "../model/cluster.js" */
+/** @import { Run } from "../model/run.js" */
+/** @import { State } from "../model/state.js" */
 
 /** The widths of the table's first column and of the others, as in `cluster.css`. */
 const LOG_COLUMNS = { heading: 104, entry: 42 };
 
-class Logs {
+export class Logs {
   /** The number of indexes that fit. */
   columns = 5;
   /** @type {number | null} The last index shown, once the reader has paged back. */
@@ -31,14 +37,14 @@ class Logs {
   }
 
   /**
-   * @param {Player} player
-   * @param {Server[]} servers
+   * @param {Run} run
+   * @param {State} state
    * @param {{node: number, index: number}} [selected] An index of 0 shows the node's newest entries.
    */
-  draw(player, servers, selected) {
-    const { run, moment } = player;
+  draw(run, state, selected) {
+    const { servers, moment } = state;
     if (selected?.index !== this.drawn?.[2]?.index || selected?.node !== this.drawn?.[2]?.node) this.end = null;
-    this.drawn = [player, servers, selected];
+    this.drawn = [run, state, selected];
     const leader = servers.find(({ node, status }) => node === selected?.node && status === "leader") ?? leaderOf(servers);
     // One more column has room for the next index.
     const length = Math.max(...servers.map(({ last, applied }) => Math.max(last, applied))) + 1;

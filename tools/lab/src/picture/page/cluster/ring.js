@@ -1,5 +1,14 @@
 // Draws a cluster at one moment: the servers in a ring, the clients below it, and the messages between them.
-"use strict";
+import { html, reducedMotion, render, set, svg } from "../dom.js";
+import { statusOf } from "../model/network.js";
+import { say, words } from "../words.js";
+import LOOK from "../theme.json" with { type: "json" };
+/** @import { Attributes } from "../dom.js" */
+/** @import { Client } from "../model/clients.js" */
+/** @import { Server } from "../model/cluster.js" */
+/** @import { Message } from "../model/network.js" */
+/** @import { Run } from "../model/run.js" */
+/** @import { State } from "../model/state.js" */
 
 /**
  * @typedef {{x: number, y: number}} Point
@@ -18,10 +27,10 @@ const CLIENT = { width: 210, height: 58, distance: 116 };
 const SHAPES_MAX = 120;
 
 /** @param {number} term */
-const termColour = (term) => (term > 0 ? LOOK.terms[(term - 1) % LOOK.terms.length] : "var(--edge)");
+export const termColour = (term) => (term > 0 ? LOOK.terms[(term - 1) % LOOK.terms.length] : "var(--edge)");
 
 /** @param {string} kind */
-function messageColour(kind) {
+export function messageColour(kind) {
   const { vote, append, heartbeat, snapshot, other } = LOOK.messages;
   const { light, dark } = { votes: vote, appends: append, heartbeats: heartbeat, snapshots: snapshot }[kind] ?? other;
   return `light-dark(${light}, ${dark})`;
@@ -31,9 +40,9 @@ function messageColour(kind) {
 const translate = ({ x, y }) => `translate(${x} ${y})`;
 
 /** @type {(label: string, attributes: Attributes) => HTMLElement} */
-const legendItem = (label, attributes) => html("span", {}, html("i", attributes), label);
+export const legendItem = (label, attributes) => html("span", {}, html("i", attributes), label);
 
-class Ring {
+export class Ring {
   /** @type {Map<Message, SVGElement>} */
   shapes = new Map();
   /** @type {Point[]} By node. */
@@ -53,19 +62,19 @@ class Ring {
   }
 
   /**
-   * @param {Player} player
-   * @param {Server[]} servers
+   * @param {Run} run
+   * @param {State} state
    * @param {{node: number, sent: number}} [selected]
    * @param {boolean} [isSmall] If the picture has little room, shorter links keep its labels legible.
    */
-  draw({ run, moment }, servers, selected, isSmall = false) {
-    const radius = (servers.length > 3 ? 160 : 140) - (isSmall && servers.length <= 5 ? 40 : 0);
+  draw(run, state, selected, isSmall = false) {
+    const { servers, clients } = state;
+    const radius = (servers.length > 3 ? 160 : 140) - (!isSmall ? 0 : servers.length <= 5 ? 40 : 25);
     this.centres = [];
     for (const { id, node } of servers) {
       const angle = (2 * Math.PI * id) / servers.length;
       this.centres[node] = { x: radius * Math.sin(angle), y: -radius * Math.cos(angle) };
     }
-    const clients = run.clients.at(moment);
     const lowest = Math.max(...servers.map(({ node }) => this.centres[node].y));
     const width = Math.min((2 * radius + 108) / clients.length, CLIENT.width);
     clients.forEach(({ node }, place) => (this.centres[node] = { x: (place - (clients.length - 1) / 2) * width, y: lowest + CLIENT.distance }));
@@ -83,7 +92,7 @@ class Ring {
     render(this.servers, [servers.map(({ node, status, term, votes }) => [node, status, term, votes]), radius, selected?.node], () =>
       servers.map((one) => this.server(one, one.node === selected?.node)));
     render(this.timers, servers.map(({ timer, areTimersHeld }) => [timer, areTimersHeld, radius]), () => servers.map((one) => this.timer(one)));
-    this.drawMessages(run, moment, selected?.sent);
+    this.drawMessages(run, state, selected?.sent);
     const hasTimers = run.variables.has("Timer");
     const holdsTimers = run.scenario?.clocks.some(({ held }) => held);
     render(this.legend, [hasTimers, holdsTimers, run.names], () => [
@@ -98,12 +107,12 @@ class Ring {
 
   /**
    * @param {Run} run
-   * @param {Moment} moment
+   * @param {State} state
    * @param {number} [selected]
    */
-  drawMessages(run, moment, selected) {
-    const { time } = moment;
-    const messages = new Set(run.network.at(moment).filter(({ from, to }) => this.centres[from] && this.centres[to]).slice(-SHAPES_MAX));
+  drawMessages(run, state, selected) {
+    const { time } = state.moment;
+    const messages = new Set(state.messages.filter(({ from, to }) => this.centres[from] && this.centres[to]).slice(-SHAPES_MAX));
     for (const [message, shape] of this.shapes) {
       if (messages.has(message)) continue;
       shape.remove();
@@ -180,7 +189,7 @@ class Ring {
       svg("circle", { class: "disc", r: SERVER_RADIUS }),
       status === "leader" ? svg("path", { class: "crown", d: "M-12-35l-3-17 9 7 6-11 6 11 9-7-3 17z" }) : "",
       svg("text", { class: "name", y: -9 }, name),
-      svg("text", { class: term > 999 ? "long-term" : "", y: 11 }, `${words.term} ${term}`),
+      svg("text", { class: term > 99 ? "long-term" : "", y: 11 }, `${words.term} ${term}`),
       svg("rect", { x: -38, y: 26, width: 76, height: 20, rx: 10 }),
       svg("text", { class: "role", y: 36 }, words[status]),
       isScripted ? svg("text", { class: "scripted", y: 59 }, words.scripted) : "",

@@ -1,9 +1,14 @@
 // The space-time diagram's canvas, with its zooming, panning and clicks.
-"use strict";
+import { byId, field, iconButton, set } from "../dom.js";
+import { say, words } from "../words.js";
+import { GroupLanes } from "./group_lanes.js";
+import { Lanes } from "./lanes.js";
+/** @import { Page } from "../page.js" */
+/** @import { View } from "./view.js" */
 
-class Diagram {
+export class Diagram {
   canvas = byId("lanes");
-  /** @type {Lanes | undefined} */
+  /** @type {{view: View, lanes: Lanes} | undefined} */
   cached;
 
   /** @param {Page} page */
@@ -13,25 +18,21 @@ class Diagram {
       iconButton("minus", words.zoomOut, () => this.zoom(2)),
       iconButton("plus", words.zoomIn, () => this.zoom(0.5)),
       iconButton("fit", words.fit, () => this.zoom(Infinity)));
-    set(byId("trueTime"), { change: () => {
+    set(byId("trueTime"), { change: () => page.adjust(() => {
       page.view.isLinear = field("trueTime").checked;
       page.view.chooseScale();
-      page.draw();
-    } });
-    set(byId("storyOnly"), { change: () => {
-      if (field("storyOnly").checked) return page.goToFailure();
-      page.view.showStory(false);
-      page.update();
-    } });
-    new ResizeObserver(() => requestAnimationFrame(() => page.draw())).observe(byId("diagram"));
-    matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => page.draw());
+    }) });
+    set(byId("storyOnly"), { change: () => (field("storyOnly").checked ? page.dispatch({ type: "failure" }) : page.adjust(() => page.view.showStory(false))) });
+    new ResizeObserver(() => requestAnimationFrame(() => page.render())).observe(byId("diagram"));
+    matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => page.render());
     this.listenToPointer();
   }
 
   /** The lanes are laid out on first use, since many runs are only seen as a cluster. */
   get lanes() {
     const { run, view } = this.page;
-    return (this.cached ??= new (run.groups.length > 0 ? GroupLanes : Lanes)(this.canvas, run, view));
+    if (this.cached?.view !== view) this.cached = { view, lanes: new (run.groups.length > 0 ? GroupLanes : Lanes)(this.canvas, run, view) };
+    return this.cached.lanes;
   }
 
   /**
@@ -39,24 +40,22 @@ class Diagram {
    * @param {number} [around]
    */
   zoom(factor, around) {
-    this.page.view.zoom(factor, around);
-    this.page.draw();
+    this.page.adjust(() => this.page.view.zoom(factor, around));
   }
 
   /** @param {number} share */
   pan(share) {
-    this.page.view.pan(share);
-    this.page.draw();
+    this.page.adjust(() => this.page.view.pan(share));
   }
 
   draw() {
-    const { lanes, page: { view, run, player } } = this;
+    const { lanes, page: { view, run, time } } = this;
     if (run.groups.length > 0) lanes.layOut();
-    lanes.draw(player.time);
+    lanes.draw(time);
     field("trueTime").checked = view.isLinear;
     field("storyOnly").checked = view.story !== null;
-    byId("storyOnlyBox").hidden = !view.shardStory;
-    byId("storyOnlyWords").textContent = say(words.storyOnly, { shard: view.shardStory?.shard });
+    byId("storyOnlyBox").hidden = !run.shardStory;
+    byId("storyOnlyWords").textContent = say(words.storyOnly, { shard: run.shardStory?.shard });
     byId("caption").textContent = [
       lanes.hidden && say(words.hidden, { count: lanes.hidden }), words.lostMark, !view.isLinear && words.notToScale, run.groups.length && words.legend,
     ].filter(Boolean).join(" ");
@@ -66,9 +65,9 @@ class Diagram {
   click({ offsetX: x, offsetY: y, shiftKey }) {
     const { lanes, page } = this;
     const heading = lanes instanceof GroupLanes && lanes.headingAt(x, y);
-    if (!heading) page.choose(lanes.eventAt(x, y), shiftKey);
+    if (!heading) page.dispatch({ type: "event", event: lanes.eventAt(x, y), isSecond: shiftKey });
     else if ("group" in heading) page.fold(heading.group);
-    else page.followShard(heading.shard);
+    else page.dispatch({ type: "shard", shard: heading.shard });
   }
 
   listenToPointer() {

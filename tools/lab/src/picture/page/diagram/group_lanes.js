@@ -1,9 +1,13 @@
 // The lanes of a sharded run: one per group, which expands into its servers, and below them one row per shard.
 //
 // `picture/drawing/groups.rs` draws static diagrams by the same rules.
-"use strict";
+import { KIND, nodesOf } from "../model/file.js";
+import { groupAround } from "../model/groups.js";
+import { say, words } from "../words.js";
+import { Lanes } from "./lanes.js";
+import LOOK from "../theme.json" with { type: "json" };
 
-class GroupLanes extends Lanes {
+export class GroupLanes extends Lanes {
   /** Servers in a collapsed group get lanes of height 0, as do clients that are not in the shard timeline. */
   layOut() {
     const { run, view } = this;
@@ -45,7 +49,7 @@ class GroupLanes extends Lanes {
     if (sent === event) return this.lanes[run.node[event]].height > 0;
     const group = groupAround(run, event);
     if (group) return view.unfolded.has(group);
-    return !view.story || view.story.messages.has(sent) || sent === run.sending[view.event];
+    return !view.story || view.story.messages.has(sent) || sent === run.sending[view.selection.event];
   }
 
   opacity(event) {
@@ -88,7 +92,7 @@ class GroupLanes extends Lanes {
     const [[left, right], lane, row] = [edges, this.laneOf(stay.group), this.shards.get(stay.shard)];
     this.fill(edges, row, lane.colour, 2 * LOOK.tint);
     if (right - left > 16) this.text(stay.group, right - 4, row.middle + 1, { align: "right" });
-    if (stay.shard !== this.view.shard) return;
+    if (stay.shard !== this.view.selection.shard) return;
     this.fill(edges, lane, lane.colour, LOOK.tint);
     this.text(say(words.servesShard, stay), left + 4, lane.top + 12, { room: right - left - 8 });
   }
@@ -101,7 +105,7 @@ class GroupLanes extends Lanes {
     const next = this.run.stays.find((one) => one.shard === stay.shard && one.number > stay.number);
     this.frame(edges, row, { colour: this.colours.ink });
     if (right - left > 44) this.text(`${stay.group} → ${next?.group ?? words.unknown}`, left + 4, row.middle + 1);
-    if (stay.shard !== this.view.shard) return;
+    if (stay.shard !== this.view.selection.shard) return;
     const { top } = this.groups[0];
     this.fill(edges, { top, height: row.top + row.height - top }, this.colours.ink, 0.07);
     this.frame(edges, lane, { colour: lane.colour, width: 2, dash: [6, 3] });
@@ -179,8 +183,8 @@ class GroupLanes extends Lanes {
       this.line([[0, lane.top], [this.width, lane.top]], { colour: this.colours.ink, width: 0.3 });
     }
     for (const row of this.shards.values()) {
-      const colour = row.shard === this.view.shardStory?.shard ? this.colours.bad : this.colours.ink;
-      this.text(say(words.shard, row), 2, row.middle + 1, { colour, weight: row.shard === this.view.shard ? "bold" : "" });
+      const colour = row.shard === this.run.shardStory?.shard ? this.colours.bad : this.colours.ink;
+      this.text(say(words.shard, row), 2, row.middle + 1, { colour, weight: row.shard === this.view.selection.shard ? "bold" : "" });
     }
   }
 }

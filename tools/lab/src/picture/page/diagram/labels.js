@@ -1,7 +1,6 @@
 // Places a diagram's labels on top of its lines so that no two labels overlap.
 //
 // `picture/drawing/labels.rs` does the same for static diagrams.
-"use strict";
 
 /** Candidate label positions along a message's line, in order of preference. */
 const ALONG = [0.42, 0.58, 0.28, 0.72];
@@ -9,7 +8,7 @@ const ALONG = [0.42, 0.58, 0.28, 0.72];
 /** Half the height of a line of text. */
 const HALF_LINE = 6;
 
-class Labels {
+export class Labels {
   constructor(pen, paper) {
     Object.assign(this, { pen, paper, texts: [], slanted: [], occupied: [] });
   }

@@ -1,7 +1,10 @@
 // Draws the visible part of a run: time runs from left to right, with one lane per node.
 //
 // `picture/drawing/` draws static diagrams by the same rules, with the sizes and colours of `theme.json`.
-"use strict";
+import { KIND, ROLES, partitionPoint } from "../model/file.js";
+import { words } from "../words.js";
+import { Labels } from "./labels.js";
+import LOOK from "../theme.json" with { type: "json" };
 
 /** The maximum number of messages drawn at once. Beyond that, the least informative are hidden. */
 const MESSAGES_MAX = 700;
@@ -30,7 +33,7 @@ function colours() {
 
 const STROKES = { votes: "vote", appends: "append", heartbeats: "heartbeat", snapshots: "snapshot", clients: "other", others: "other" };
 
-class Lanes {
+export class Lanes {
   constructor(canvas, run, view) {
     Object.assign(this, { canvas, run, view, drawn: 0, hidden: 0, shapes: [] });
     /** The width of the column of lane names. */
@@ -375,7 +378,7 @@ class Lanes {
   /** The linearization points of the partial linearization that contains the selected operation. */
   drawOrder() {
     const { run, view } = this;
-    const chosen = this.operations.find((one) => one.called === view.event || one.returned === view.event);
+    const chosen = this.operations.find((one) => one.called === view.selection.event || one.returned === view.selection.event);
     const order = chosen && chosen.order !== null ? run.file.orders[chosen.order] : null;
     if (!order) return;
     const byNumber = new Map(this.operations.map((one) => [one.number, one]));
@@ -445,7 +448,7 @@ class Lanes {
   }
 
   drawCursor() {
-    const { event, second } = this.view;
+    const { event, second } = this.view.selection;
     const now = this.xOfTime(this.time);
     this.line([[now, 16], [now, this.height - 22]], { colour: this.colours.ink, width: 1.5 });
     for (const [chosen, dash] of [[event, []], [second, [4, 3]]]) {

@@ -1,12 +1,13 @@
 // The time axes of the diagram.
-"use strict";
+import { partitionPoint } from "../model/file.js";
+/** @import { Run } from "../model/run.js" */
 
 /** The minimum distance between two steps of a shard timeline, and its margin, in units of the evened-out scale. */
 const STORY_STEP = 20_000;
 const STORY_MARGIN = 100;
 
 /** Maps times to screen positions; `gap` gives the width of the interval between two events. */
-class Scale {
+export class Scale {
   /**
    * @param {Run} run
    * @param {(length: number) => number} gap
@@ -57,7 +58,7 @@ class Scale {
 }
 
 /** A scale that spaces a timeline's steps evenly. It only stretches, so zooming still works everywhere. */
-class StoryScale {
+export class StoryScale {
   /**
    * @param {Scale} even
    * @param {number[]} moments

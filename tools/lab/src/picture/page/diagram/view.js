@@ -1,8 +1,20 @@
-// What the reader has chosen: the selection, which both views share, the filters, and the diagram's visible range.
-"use strict";
+// How the reader looks at a run: the filters, the diagram's visible range, and the events that the selection highlights.
+import { wholeNumber } from "../model/address.js";
+import { causalChain, causalCone, causesOf, lifeOfEntry } from "../model/causality.js";
+import { KIND, partitionPoint } from "../model/file.js";
+import { groupAround } from "../model/groups.js";
+import { NOTHING_SELECTED, showsFailure } from "../model/selection.js";
+import { say, words } from "../words.js";
+import { Scale, StoryScale } from "./scales.js";
+import LOOK from "../theme.json" with { type: "json" };
+/** @import { UserAction } from "../model/actions.js" */
+/** @import { Group } from "../model/file.js" */
+/** @import { ShardStory } from "../model/groups.js" */
+/** @import { Selection } from "../model/selection.js" */
+/** @import { TracedRun } from "../model/traced_run.js" */
 
 /** The event classes that can be hidden, with their keys in `words`. */
-const CLASSES = /** @type {const} */ (["votes", "appends", "heartbeats", "snapshots", "clients", "others"]);
+export const CLASSES = /** @type {const} */ (["votes", "appends", "heartbeats", "snapshots", "clients", "others"]);
 
 /** Pixels per message: below the first, the initial view zooms in to the second. */
 const CROWDED_SPACING = 20;
@@ -11,17 +23,11 @@ const READABLE_SPACING = 70;
 /** The widest initial view of a failure, in scale units. */
 const FIRST_SPAN = 60_000;
 
-class View {
-  /** @type {number | null} The selected event. */
-  event = null;
-  /** @type {number | null} An event to compare it with. */
-  second = null;
-  /** @type {number | null} The selected node. Until there is one, the panels follow the leader. */
-  node = null;
-  /** @type {number | null} The log index that is followed, in the log of `group`. */
-  index = null;
-  /** @type {number | null} The shard that is followed. */
-  shard = null;
+/** The actions that leave the moment as it is. */
+const STAYING = ["message", "line", "lineOnPath", "listHits", "frame", "node", "shard", "tab", "mode", "back", "closeCode"];
+
+export class View {
+  selection = NOTHING_SELECTED;
   /** @type {ShardStory | null} The failed shard's timeline, while it is shown alone. */
   story = null;
   /** @type {Set<Group>} */
@@ -31,38 +37,94 @@ class View {
   lostOnly = false;
   search = "";
   isLinear = false;
+  /** The visible range, in the units of `scale`. */
+  from = 0;
+  to = 0;
   /** @type {Set<number>} This and the next two fields are the results of `relate`. */
   marked = new Set();
   /** @type {Uint8Array | null} */
   cone = null;
   relation = "";
 
-  /** @param {Run} run */
-  constructor(run) {
+  /**
+   * @param {TracedRun} run
+   * @param {View} [old] That of an earlier version of the run, whose filters and zoom are kept.
+   */
+  constructor(run, old) {
     const story = run.file.shard_story;
     this.run = run;
-    /** @type {Group | undefined} */
-    this.group = run.groups[0];
     // Events come in sub-millisecond bursts separated by long idle periods, so the gaps are evened out.
     this.evenScale = new Scale(run, (gap) => (gap === 0 ? 0 : Math.min(Math.max(gap, LOOK.gap.least), LOOK.gap.most)));
-    this.shardStory = story ? new ShardStory(run, story) : null;
     this.storyScale = story && new StoryScale(this.evenScale, story.moments_us);
     /** @type {Scale | StoryScale} */
     this.scale = this.evenScale;
-    this.from = 0;
     this.to = this.scale.end;
+    if (!old) return;
+    const { classes, lostOnly, search, isLinear } = old;
+    Object.assign(this, { classes, lostOnly, search, isLinear });
+    this.unfolded = new Set(run.groups.filter(({ letter }) => [...old.unfolded].some((group) => group.letter === letter)));
+    this.chooseScale();
+    this.show(old.from, old.to);
+  }
+
+  /** @param {Selection} selection */
+  select(selection) {
+    const old = this.selection;
+    this.selection = selection;
+    if (/** @type {const} */ (["event", "second", "index", "group"]).some((part) => old[part] !== selection[part])) this.relate();
   }
 
   /**
-   * Keeps the choices that were made for an earlier version of the run.
-   * @param {View} old
+   * Brings into view what an action has selected.
+   * @param {UserAction} action
+   * @param {number} time
    */
-  adopt({ run, event, node, classes, lostOnly, search, isLinear, from, to }) {
-    Object.assign(this, { classes, lostOnly, search, isLinear });
-    if (node !== null && run.names[node] === this.run.names[node]) this.node = node;
-    if (event !== null && run.at[event] === this.run.at[event] && run.inWords(event) === this.run.inWords(event)) this.event = event;
-    this.chooseScale();
-    this.show(from, to);
+  react(action, time) {
+    const life = action.type === "index" && action.index !== null ? [...this.marked] : [];
+    if (life.length > 0) {
+      const group = this.run.groups[this.selection.group];
+      const first = this.scale.places[life[0]];
+      const last = this.scale.places[life[life.length - 1]];
+      const margin = (last - first) * 0.1 + 1000;
+      if (group) this.unfolded.add(group);
+      this.show(first - margin, last + margin);
+    }
+    if (action.type === "failure") this.showFailure();
+    if (action.type === "failure" ? time < this.run.stop : !STAYING.includes(action.type)) this.revealSelection(time);
+  }
+
+  /** @param {number} time */
+  revealSelection(time) {
+    const { run, selection } = this;
+    const event = selection.event ?? -1;
+    // A shard's timeline has its own range.
+    if (this.story && showsFailure(run, selection)) return;
+    if ([run.node[event], run.other[event]].some((node) => this.leavesOut(node))) this.showStory(false);
+    this.reveal(time);
+  }
+
+  /** The parameters of the URL that restore this view. Null stands for one that is left out. */
+  toAddress() {
+    const { run, classes, storyScale } = this;
+    // A shard timeline's margins have zero duration, so they cannot be restored from timestamps.
+    const isWholeStory = this.story && storyScale?.span.every((place, end) => Math.abs(place - [this.from, this.to][end]) < 1);
+    /** @param {number} place */
+    const time = (place) => (this.selection.mode === "cluster" || isWholeStory ? null : Math.max(Math.round(this.scale.time(place)), 0));
+    return {
+      from: time(this.from), to: time(this.to), find: this.search || null, show: classes.size < CLASSES.length ? [...classes].join(",") : null,
+      unfold: run.groups.length > 0 ? [...this.unfolded].map(({ letter }) => letter).join("") : null, story: run.shardStory && !this.story ? 0 : null,
+    };
+  }
+
+  /** @param {URLSearchParams} asked */
+  readAddress(asked) {
+    const from = wholeNumber(asked.get("from"));
+    const to = wholeNumber(asked.get("to"));
+    this.search = asked.get("find")?.toLowerCase() ?? "";
+    this.classes = new Set(CLASSES.filter((name) => asked.get("show")?.split(",").includes(name) ?? true));
+    if (asked.has("unfold")) this.unfolded = new Set(this.run.groups.filter(({ letter }) => asked.get("unfold")?.includes(letter)));
+    if (asked.get("story") === "0") this.showStory(false);
+    if (from !== null && to !== null) this.showTimes(from, to);
   }
 
   /**
@@ -84,8 +146,9 @@ class View {
    * @param {boolean} isOnly
    */
   showStory(isOnly) {
-    this.story = isOnly ? this.shardStory : null;
+    this.story = isOnly ? this.run.shardStory : null;
     this.chooseScale();
+    this.relate();
   }
 
   /** Switches to the scale that the settings call for, keeping the same events on screen. */
@@ -174,14 +237,13 @@ class View {
     this.show(this.from + distance, this.to + distance);
   }
 
-  /** Selects the violation, and shows the events that led to it. */
+  /** Shows the events that led to the violation. */
   showFailure() {
-    const { run, shardStory, storyScale } = this;
+    const { run, storyScale } = this;
     const { verdict, violation, proof } = run;
     if (!verdict || violation === null) return;
-    Object.assign(this, { event: violation, second: null, index: null });
-    if (shardStory && storyScale) {
-      Object.assign(this, { event: shardStory.last, shard: shardStory.shard, isLinear: false });
+    if (storyScale) {
+      this.isLinear = false;
       this.showStory(true);
       return this.show(storyScale.span[0], storyScale.span[1]);
     }
@@ -214,10 +276,10 @@ class View {
 
   /** Computes which events are causally related to the selected ones. */
   relate() {
-    const { run, event, second } = this;
+    const { run, selection: { event, second, index, group } } = this;
     this.cone = event === null ? null : causalCone(run, event);
     this.relation = "";
-    if (this.index !== null) this.marked = new Set(lifeOfEntry(run, this.index, this.group));
+    if (index !== null) this.marked = new Set(lifeOfEntry(run, index, run.groups[group]));
     else this.marked = new Set(event === null ? [] : this.reasons(event));
     if (event === null || second === null) return;
     const [first, last] = [Math.min(event, second), Math.max(event, second)];

@@ -1,12 +1,14 @@
 // Which events of a run can have caused which.
-"use strict";
+import { KIND, WHAT } from "./file.js";
+/** @import { Group } from "./file.js" */
+/** @import { Run } from "./run.js" */
 
 /**
  * The causal cone: for each event, 1 if it happened before this one, 2 if after, and 3 for this event itself.
  * @param {Run} run
  * @param {number} event
  */
-function causalCone(run, event) {
+export function causalCone(run, event) {
   const cone = new Uint8Array(run.length);
   const known = new Int32Array(run.names.length).fill(-1);
   known[run.node[event]] = event;
@@ -35,7 +37,7 @@ function causalCone(run, event) {
  * @param {number} from
  * @param {number} to
  */
-function causalChain(run, from, to) {
+export function causalChain(run, from, to) {
   const cost = new Int32Array(run.length).fill(-1);
   const before = new Int32Array(run.length).fill(-1);
   const lastOf = new Int32Array(run.names.length).fill(-1);
@@ -66,7 +68,7 @@ function causalChain(run, from, to) {
  * @param {Run} run
  * @param {number} event
  */
-function causesOf(run, event) {
+export function causesOf(run, event) {
   const reasons = [];
   for (let reason = event; reason >= 0; reason = run.cause[reason]) reasons.push(reason);
   return reasons.reverse();
@@ -78,7 +80,7 @@ function causesOf(run, event) {
  * @param {number} index
  * @param {Group | undefined} group
  */
-function lifeOfEntry(run, index, group) {
+export function lifeOfEntry(run, index, group) {
   /** @type {number[]} */
   const life = [];
   const seen = new Set();

@@ -1,12 +1,14 @@
 // The clients of a run at any moment, with their operations.
-"use strict";
+import { nodesOf, partitionPoint } from "./file.js";
+/** @import { Operation } from "./file.js" */
+/** @import { Moment, Run } from "./run.js" */
 
 /** @typedef {ReturnType<Clients["at"]>[number]} Client */
 
 /** The cluster view has room for this many clients. The diagram shows them all. */
 const CLIENTS_MAX = 5;
 
-class Clients {
+export class Clients {
   /** @param {Run} run */
   constructor(run) {
     this.run = run;

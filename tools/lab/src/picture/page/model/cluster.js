@@ -1,9 +1,12 @@
 // The Raft servers of a run at any moment: their state, timers, votes, and the commands in their logs.
-"use strict";
+import { KIND, ROLES, WHAT, nodesOf } from "./file.js";
+/** @import { Facts } from "./file.js" */
+/** @import { Moment, Run } from "./run.js" */
+/** @import { Variable } from "./variables.js" */
 
 /** @typedef {ReturnType<Cluster["serverAt"]>} Server */
 
-class Cluster {
+export class Cluster {
   /**
    * @param {Run} run
    * @param {Facts} facts
@@ -52,7 +55,7 @@ class Cluster {
   serverAt(moment, node, peers) {
     const { run } = this;
     const id = peers.indexOf(node);
-    const { isUp, role, term, vote, log, covered, commit, applied, cutOffFrom } = run.statesAfter(moment.event)[node];
+    const { isUp, role, term, vote, log, covered, commit, applied, cutOffFrom } = run.statesAt(moment)[node];
     const started = this.starts[node].findLast((event) => event <= moment.event) ?? -1;
     const isPaused = this.pauses.findLast(([at, paused]) => paused === node && (run.at[started] ?? 0) <= at && at <= moment.time)?.[2];
     /** @type {typeof ROLES[number] | "crashed" | "paused"} */
@@ -125,4 +128,4 @@ class Cluster {
  * The running leader with the highest term.
  * @param {Server[]} servers
  */
-const leaderOf = (servers) => servers.filter(({ status }) => status === "leader").sort((one, other) => one.term - other.term).at(-1);
+export const leaderOf = (servers) => servers.filter(({ status }) => status === "leader").sort((one, other) => one.term - other.term).at(-1);

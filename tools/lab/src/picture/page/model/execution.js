@@ -1,16 +1,17 @@
 // What the threads of a run did: their waits, and the paths of statements behind each event and write.
-"use strict";
+import { partitionPoint, totals } from "./file.js";
+/** @import { TraceFile, WaitSite } from "./file.js" */
 
 /** @typedef {{thread: string, lines: string[]}} Path Each line is `path:line`. */
 
 /** @param {string} location */
-function splitLocation(location) {
+export function splitLocation(location) {
   const [, file = "", line] = /^(.*):(\d+)$/.exec(location) ?? [];
   return { file, line: Number(line) };
 }
 
 /** @param {string} path */
-const baseName = (path) => path.replace(/.*\//, "");
+export const baseName = (path) => path.replace(/.*\//, "");
 
 /**
  * The same as `text_hash` in labgrading.
@@ -18,7 +19,7 @@ const baseName = (path) => path.replace(/.*\//, "");
  */
 const textHash = (text) => new TextEncoder().encode(text.replaceAll("\r", "")).reduce((hash, byte) => Math.imul(hash ^ byte, 0x01000193) >>> 0, 0x811c9dc5);
 
-class Execution {
+export class Execution {
   /** @param {TraceFile} file */
   constructor({ execution, variables }) {
     this.data = execution;

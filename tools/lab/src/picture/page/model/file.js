@@ -1,6 +1,7 @@
 // The data that the page reads: a trace file, which `tools/labtrace/src/file` defines, and the outcome of a scenario.
 // Times are virtual microseconds. Node 0 is the test, and the servers and clients follow.
-"use strict";
+/** @import { FailureReport } from "../panels/report.js" */
+/** @import { Run } from "./run.js" */
 
 /**
  * @typedef {object} TraceFile
@@ -17,7 +18,7 @@
  * @property {string[]} texts
  * @property {Record<"at" | "node" | "kind" | "other" | "name" | "text" | "link" | "cause" | "first" | "count", number[]>
  *   & {requests: string[], rejections?: number[], facts?: Facts}} events
- * @property {Record<"event" | "server" | "what" | "value" | "rule", number[]> & {logs: string[]}} changes
+ * @property {Record<"event" | "server" | "what" | "value" | "rule", number[]> & {logs: string[], write?: number[]}} changes
  * @property {{lines: string[], event: number[], line: number[]}} [sources]
  * @property {{fields: {owner: string, name: string}[], threads: string[], texts: string[], exact: number[], watching: string, gap_us?: number[],
  *   meanings?: (string | null)[], origins?: {statements: string[], path: number | null}[],
@@ -28,13 +29,13 @@
  *   waits: {from_us: number, sites: WaitSite[]} & Record<"node" | "site" | "since" | "length", number[]>}} [execution]
  * @property {{sites: Site[], texts: string[], last_lines?: number[], frames: Frame[], activations: Activation[], is_partial: boolean,
  *   focus: [number, number] | null}} [steps]
- * @property {{nodes: number[], is_timeout: boolean, causes: string[]}} [diagnosis]
+ * @property {{nodes: number[], is_timeout: boolean, causes: string[], location?: string}} [diagnosis]
  * @property {FailureReport} [report]
  *
- * @typedef {{kind: "argument" | "local" | "condition" | "operand" | "arm" | "key", name?: string, span: number[]}} Site
+ * @typedef {{kind: "argument" | "local" | "condition" | "operand" | "arm" | "key", name?: string, span: number[], is_negated?: boolean}} Site
  * @typedef {[callee: number, isClosure: boolean, caller: [frame: number, statement: number] | null, values: number[]]} Frame
  * @typedef {{node: number, thread: string, at_us: number, cause: number | null, trigger: number | null, steps: number[][],
- *   resumed?: number[], omitted: number} & Record<"events" | "writes", [step: number, index: number][]>} Activation
+ *   resumed?: number[], order?: number[][], omitted: number} & Record<"events" | "writes", [step: number, index: number][]>} Activation
  * @typedef {{kind: string, thread: string, line: string, spawned_at: string | null}
  *   & Record<"holder" | "waker", [string, string | null] | null>} WaitSite
  * @typedef {{votes: [number, number][], pauses: [number, number, boolean][], entries: [number, number, number, string][],
@@ -56,32 +57,32 @@
  * @property {{submit: boolean, restart: boolean, standard_messages: boolean}} supports
  * @property {boolean} not_started True if the failure is a `todo!`.
  * @property {{server: number, at_us: number, local_us: number, held: boolean}[]} clocks
- * @property {Action[]} actions
+ * @property {ScenarioAction[]} actions
  * @property {TraceFile} trace
  *
  * @typedef {{line: number, text: string, what: string, verb: string, due_us: number, at_us: number | null,
  *   skipped: string | null, pending: boolean, nodes?: number[], leader: number | null, message: string | null,
- *   key?: string | null, command: string | null, accepted: {index: number, term: number, command: string} | null}} Action
+ *   key?: string | null, command: string | null, accepted: {index: number, term: number, command: string} | null}} ScenarioAction
  */
 
 /** The event kinds and their numeric codes in the file. */
-const KIND = {
+export const KIND = {
   REQUEST: 0, REPLY: 1, RECEIVED: 2, LOST: 3, HELD: 4, UNANSWERED: 5, SAVED: 6, TOOK: 7, STATE: 8, APPLIED: 9,
   CALLED: 10, RETURNED: 11, CHECKED: 12, MEASURED: 13, STARTED: 14, CRASHED: 15, FAULT: 16, NETWORK: 17,
   NOTE: 18, STALLED: 19,
 };
 
 /** The field that a state change affects. */
-const WHAT = { UP: 0, TERM: 1, ROLE: 2, VOTE: 3, COMMIT: 4, APPLIED: 5, COVERED: 6, LINKS: 7, LOG: 8 };
+export const WHAT = { UP: 0, TERM: 1, ROLE: 2, VOTE: 3, COMMIT: 4, APPLIED: 5, COVERED: 6, LINKS: 7, LOG: 8 };
 
-const ROLES = /** @type {const} */ (["follower", "candidate", "leader"]);
+export const ROLES = /** @type {const} */ (["follower", "candidate", "leader"]);
 
 /**
  * Decodes a trace file from gzip in Base64.
  * @param {string} text
  * @returns {Promise<TraceFile>}
  */
-async function unpack(text) {
+export async function unpack(text) {
   const letters = atob(text.trim());
   const bytes = new Uint8Array(letters.length);
   for (let place = 0; place < letters.length; place++) bytes[place] = letters.charCodeAt(place);
@@ -97,17 +98,36 @@ async function unpack(text) {
  * The running totals of a delta-encoded column.
  * @param {number[]} deltas
  */
-function totals(deltas) {
+export function totals(deltas) {
   const values = new Float64Array(deltas);
   for (let place = 1; place < values.length; place++) values[place] += values[place - 1];
   return values;
 }
 
 /**
+ * The number of leading items for which `isBefore` holds. It must be false for all later items.
+ * @param {number} length
+ * @param {(place: number) => boolean} isBefore
+ */
+export function partitionPoint(length, isBefore) {
+  let low = 0;
+  let high = length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (isBefore(middle)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** @type {(group: {first: number, servers: number}) => number[]} The nodes of a group's servers. */
+export const nodesOf = ({ first, servers }) => Array.from({ length: servers }, (_, number) => first + number);
+
+/**
  * Traces from earlier releases have their facts only in the events' descriptions, whose wording can no longer change.
  * @param {Run} run
  */
-function legacyFacts({ texts, kind, requests, at, node }) {
+export function legacyFacts({ texts, kind, requests, at, node }) {
   /** @type {Facts & {rejections: number[]}} */
   const facts = { votes: [], pauses: [], entries: [], applied: [], rejections: [] };
   texts.forEach((text, event) => {

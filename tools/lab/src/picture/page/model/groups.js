@@ -1,14 +1,20 @@
 // Queries on a sharded run: where each shard is, and the timeline of the failed one. This file is independent of the
 // display.
-"use strict";
+import { KIND, ROLES, nodesOf } from "./file.js";
+/** @import { Group, TraceFile } from "./file.js" */
+/** @import { Moment, Run, ServerState } from "./run.js" */
 
 /**
- * A group's shards at a given time, indexed by their status key in `words`.
+ * The names of a group's leaders and crashed servers, and its shards by status.
  * @param {Run} run
  * @param {Group} group
- * @param {number} time
+ * @param {Moment} moment
  */
-function shardsAt(run, group, time) {
+export function groupAt(run, group, moment) {
+  const { time } = moment;
+  const states = run.statesAt(moment);
+  /** @param {(state: ServerState) => boolean} isMeant */
+  const named = (isMeant) => nodesOf(group).filter((node) => isMeant(states[node])).map((node) => run.names[node]);
   /** @type {Record<"serves" | "hasFrozen" | "waitsFor", number[]>} */
   const shards = { serves: [], hasFrozen: [], waitsFor: [] };
   /** @param {number | null} step */
@@ -18,7 +24,7 @@ function shardsAt(run, group, time) {
     shards[isPast(stay.frozen_us) ? "hasFrozen" : isPast(stay.installed_us) ? "serves" : "waitsFor"].push(stay.shard);
   }
   Object.values(shards).forEach((list) => list.sort((one, other) => one - other));
-  return shards;
+  return { group, ...shards, leader: named(({ isUp, role }) => isUp && ROLES[role] === "leader"), down: named(({ isUp }) => !isUp) };
 }
 
 /**
@@ -26,13 +32,13 @@ function shardsAt(run, group, time) {
  * @param {Run} run
  * @param {number} event
  */
-function groupAround(run, event) {
+export function groupAround(run, event) {
   const group = run.groupOf(run.node[event]);
   return group === run.groupOf(run.other[event]) ? group : undefined;
 }
 
 /** The messages and operations that explain a failure of one shard. */
-class ShardStory {
+export class ShardStory {
   /**
    * @param {Run} run
    * @param {NonNullable<TraceFile["shard_story"]>} story

@@ -1,5 +1,8 @@
 // Finds the hits of a source line: the recorded times at which it ran. It reads only the steps and paths of the trace.
-"use strict";
+import { splitLocation } from "./execution.js";
+import { KIND } from "./file.js";
+/** @import { Position } from "./steps.js" */
+/** @import { TracedRun } from "./traced_run.js" */
 
 /**
  * @typedef {object} Hit
@@ -20,7 +23,7 @@ const OPENS_BRANCH = /(\{|=>)\s*(\/\/.*)?$/;
 const WITHOUT_CODE = /^\s*(\/\/.*)?$/;
 
 /** @type {(one: number[], other: number[]) => number} */
-const compareOrders = (one, other) => one[0] - other[0] || one[1] - other[1] || one[2] - other[2];
+export const compareOrders = (one, other) => one[0] - other[0] || one[1] - other[1] || one[2] - other[2];
 
 /**
  * True if a site has a second value. That begins the next iteration of a `for`, whose statement is only ever resumed.
@@ -34,7 +37,7 @@ function repeatsSite(earlier, values) {
   return sites(values).some((site) => known.includes(site));
 }
 
-class Hits {
+export class Hits {
   /** @type {Set<string> | null} */
   recorded = null;
   /** @type {Map<string, string | null>} The results of `statementAt`. */
@@ -42,12 +45,9 @@ class Hits {
   /** The last result of `of`. */
   latest = { location: "", hits: /** @type {Hit[]} */ ([]) };
 
-  /**
-   * @param {Run} run
-   * @param {Execution} execution
-   * @param {Steps} steps
-   */
-  constructor(run, execution, steps) {
+  /** @param {TracedRun} run */
+  constructor(run) {
+    const { execution, steps } = run;
     this.run = run;
     this.execution = execution;
     this.steps = steps;
@@ -70,13 +70,44 @@ class Hits {
 
   /**
    * The statement that a line stands for: the one that it is part of, or the first of the function or the branch that it
-   * opens. Null if there is none, or if the trace does not know the function.
+   * opens. An arm that was taken, and has no statement, stands for itself. Null if there is none, or if the trace does not know the
+   * function.
    * @param {string} location
-   * @param {() => string[] | null} text The lines of its file.
    */
-  statementAt(location, text) {
-    if (!this.statements.has(location)) this.statements.set(location, this.findStatement(location, text() ?? []));
+  statementAt(location) {
+    if (!this.statements.has(location)) {
+      const statement = this.findStatement(location, this.run.sourceOf(location).lines ?? []);
+      this.statements.set(location, statement ?? (this.armHits(location).length > 0 ? location : null));
+    }
     return this.statements.get(location) ?? null;
+  }
+
+  /**
+   * The line whose hits are listed for the one that the reader has chosen.
+   * @param {string} location
+   */
+  lineFor(location) {
+    return location && (this.statementAt(location) ?? location);
+  }
+
+  /**
+   * The times that an arm on this line was taken.
+   * @param {string} location
+   */
+  armHits(location) {
+    const { steps, execution } = this;
+    const { line } = splitLocation(location);
+    const sites = new Set(steps.data.sites.flatMap(({ kind, span }, site) => (kind === "arm" && span[0] === line ? site : [])));
+    const own = execution.functionAt(location);
+    /** @type {Hit[]} */
+    const hits = [];
+    for (const [activation, { node, thread, cause, steps: list }] of sites.size > 0 ? steps.activations.entries() : []) {
+      for (const [step, [statement, , ...values]] of list.entries()) {
+        if (!values.some((site, place) => place % 2 === 0 && sites.has(site)) || execution.functionAt(steps.lines[statement]) !== own) continue;
+        hits.push(this.ordered({ node, thread, event: cause, position: { activation, step }, write: null, values }));
+      }
+    }
+    return hits;
   }
 
   /**
@@ -106,7 +137,7 @@ class Hits {
     if (this.latest.location !== location) {
       const statements = new Set(this.steps.lines.flatMap((line, statement) => (line === location ? [statement] : [])));
       const paths = new Set(this.paths.flatMap(([, path], number) => (path.some((statement) => statements.has(statement)) ? [number] : [])));
-      const hits = [...this.inSteps(statements), ...this.atEvents(paths, statements), ...this.atWrites(paths)];
+      const hits = statements.size === 0 ? this.armHits(location) : [...this.inSteps(statements), ...this.atEvents(paths, statements), ...this.atWrites(paths)];
       this.latest = { location, hits: hits.sort((one, other) => compareOrders(one.order, other.order)) };
     }
     return this.latest.hits;

@@ -1,5 +1,6 @@
 // The messages of a run, and where each one is at any moment.
-"use strict";
+import { KIND } from "./file.js";
+/** @import { Moment, Run } from "./run.js" */
 
 /**
  * @typedef {object} Message
@@ -17,9 +18,9 @@
  */
 
 /** The servers finish reacting to an action or a message within this time. */
-const REACTION_TIME = 100;
+export const REACTION_TIME = 100;
 
-class Network {
+export class Network {
   /** @type {Map<number, string>} By send event, a scenario's names, such as `S0->S1 AppendEntries reply 3`. */
   names = new Map();
   /** @type {number[] | undefined} */
@@ -123,14 +124,14 @@ const isUnfinished = ({ lost, received }) => Math.min(lost, received) === Infini
  * Heartbeats, and retransmissions to an unreachable server, repeat without changing anything.
  * @param {Message} message
  */
-const isRoutine = ({ kind, lost }) => kind === "heartbeats" || (kind !== "votes" && lost < Infinity);
+export const isRoutine = ({ kind, lost }) => kind === "heartbeats" || (kind !== "votes" && lost < Infinity);
 
 /**
  * A message is `waiting` if it is overdue, such as at a paused server.
  * @param {Message} message
  * @param {number} time
  */
-function statusOf({ sent, delay, held, lost, received }, time) {
+export function statusOf({ sent, delay, held, lost, received }, time) {
   if (lost <= time) return "lost";
   if (received <= time) return "arrived";
   if (held <= time) return "held";

@@ -1,5 +1,10 @@
 // The model of a run, which every view draws from: its events, the servers' state, and the moments between them.
-"use strict";
+import { Clients } from "./clients.js";
+import { Cluster } from "./cluster.js";
+import { KIND, WHAT, legacyFacts, partitionPoint, totals } from "./file.js";
+import { Network } from "./network.js";
+import { Variables } from "./variables.js";
+/** @import { Outcome, TraceFile } from "./file.js" */
 
 /**
  * @typedef {object} Moment A position in a run. Its time alone is ambiguous, because events can share a microsecond.
@@ -14,25 +19,6 @@
 const CHANGES_BETWEEN_COPIES = 4000;
 
 /**
- * The number of leading items for which `isBefore` holds. It must be false for all later items.
- * @param {number} length
- * @param {(place: number) => boolean} isBefore
- */
-function partitionPoint(length, isBefore) {
-  let low = 0;
-  let high = length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (isBefore(middle)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
-/** @type {(group: {first: number, servers: number}) => number[]} The nodes of a group's servers. */
-const nodesOf = ({ first, servers }) => Array.from({ length: servers }, (_, number) => first + number);
-
-/**
  * A reply without the variants that only say that the call succeeded.
  * @param {string} text
  * @returns {string}
@@ -42,12 +28,12 @@ function unwrapped(text) {
   return inner === undefined ? text : unwrapped(inner);
 }
 
-class Run {
+export class Run {
   /** @type {Stretch[][]} By node, the periods with one term and role. */
   stretches = [];
   /** @type {ServerState[][]} */
   copies = [];
-  /** The last result of `statesAt`, from which playback continues. */
+  /** The last result of `statesAfter`, from which playback continues. */
   latest = { count: Infinity, states: /** @type {ServerState[]} */ ([]) };
   /** @type {number[]} The events at which messages arrived or were lost. */
   ends = [];
@@ -102,7 +88,8 @@ class Run {
       .sort((one, other) => one.at - other.at);
 
     const count = file.changes.event.length;
-    this.changes = { ...file.changes, event: totals(file.changes.event), value: new Float64Array(count), old: new Float64Array(count) };
+    /** `writes` is 0 for a change that its event made, and otherwise the number of writes after which it holds. */
+    this.changes = { ...file.changes, event: totals(file.changes.event), value: new Float64Array(count), old: new Float64Array(count), writes: new Uint32Array(count) };
     /** For each event, the index of its first change plus one; 0 if it has none. */
     this.firstChange = new Uint32Array(this.length);
     this.readChanges(file.changes);
@@ -176,10 +163,12 @@ class Run {
     const now = this.names.map(() => new ServerState().values);
     for (let node = 1; node <= this.servers; node++) this.addStretch(node, 0, now[node]);
     let logs = 0;
+    let writes = 0;
     for (let number = 0; number < columns.event.length; number++) {
       const event = this.changes.event[number];
       const server = columns.server[number];
       const what = columns.what[number];
+      if (columns.write?.[number]) this.changes.writes[number] = writes += columns.write[number] - 1;
       if (this.firstChange[event] === 0) this.firstChange[event] = number + 1;
       if (what === WHAT.LOG) {
         this.changes.value[number] = logs++;
@@ -304,8 +293,8 @@ class Run {
       const change = { server: changes.server[number], what: changes.what[number], old: changes.old[number], value: changes.value[number], rule: changes.rule[number], first: 0 };
       if (change.what === WHAT.LOG) {
         change.first = parseInt(changes.logs[change.value], 10);
-        change.old = this.statesAt(number)[change.server].lastIndex();
-        change.value = this.statesAt(number + 1)[change.server].lastIndex();
+        change.old = this.statesAfter(number)[change.server].lastIndex();
+        change.value = this.statesAfter(number + 1)[change.server].lastIndex();
       }
       found.push(change);
     }
@@ -313,19 +302,19 @@ class Run {
   }
 
   /**
-   * The servers' state after an event, by node.
-   * @param {number} event
+   * The servers' state, by node. Panes get it from `stateAt`.
+   * @param {Moment} moment
    */
-  statesAfter(event) {
-    const changed = this.changes.event;
-    return this.statesAt(partitionPoint(changed.length, (number) => changed[number] <= event));
+  statesAt(moment) {
+    const { event, writes } = this.changes;
+    return this.statesAfter(partitionPoint(event.length, (number) => (writes[number] > 0 ? writes[number] <= moment.writes : event[number] <= moment.event)));
   }
 
   /**
    * The servers' state after this many changes.
    * @param {number} count
    */
-  statesAt(count) {
+  statesAfter(count) {
     const { changes, copies, latest } = this;
     if (latest.count === count) return latest.states;
     /** @type {(start: ServerState[], from: number, to: number) => ServerState[]} */
@@ -365,11 +354,26 @@ class Run {
   }
 
   /**
+   * The moment just after an event, and the changes that belong to it.
    * @param {number} event
-   * @returns {Moment}
    */
   momentOf(event) {
-    return { time: this.at[event], event, writes: this.variables.countBy(this.at[event], event) };
+    const { changes } = this;
+    let writes = this.variables.countBy(this.at[event], event);
+    for (let number = this.firstChange[event] - 1; changes.event[number] === event; number++) writes = Math.max(writes, changes.writes[number]);
+    return this.momentAfter({ time: 0, event, writes });
+  }
+
+  /**
+   * The earliest moment by which this time, this event and this number of writes have all been reached.
+   * @param {Moment} least
+   * @returns {Moment}
+   */
+  momentAfter(least) {
+    const { variables } = this;
+    const event = Math.max(least.event, (variables.after[least.writes - 1] ?? 0) - 1);
+    const writes = Math.max(least.writes, variables.countBy(Infinity, event - 1));
+    return { event, writes, time: Math.max(least.time, this.at[event] ?? 0, variables.at[writes - 1] ?? 0) };
   }
 
   /** The event that violated a rule, or else the last one before the failure. Printed output does not count. */
@@ -383,7 +387,7 @@ class Run {
 }
 
 /** A server's known state at a point in time. */
-class ServerState {
+export class ServerState {
   constructor() {
     /** Indexed by `WHAT`. */
     this.values = [1, 0, 0, -1, -1, 0, 0, 0];

@@ -1,6 +1,8 @@
 // The recorded steps of a run, with their call stacks and values. `tools/labtrace/src/file/steps.rs` defines the format.
 // An activation is what a thread ran between two waits, and a frame is one call of a function or a closure.
-"use strict";
+import { KIND } from "./file.js";
+/** @import { Site } from "./file.js" */
+/** @import { Moment, Run } from "./run.js" */
 
 /**
  * @typedef {{activation: number, step: number}} Position
@@ -9,13 +11,13 @@
  * @typedef {SiteValue & {statement: number, activation: number, isOld: boolean}} FrameValue
  *   An old value is from an earlier iteration of a loop.
  * @typedef {{frame: number | null, name: string, isClosure: boolean, location: string, arguments: SiteValue[]}} Call
- *   A call that is known only from the report has no frame.
+ *   A call that is known only from the report has no frame, and no name unless its function is traced.
  */
 
 /** An activation that is too long has this many steps before those that it omits. */
 const STEPS_BEFORE_GAP = 1000;
 
-class Steps {
+export class Steps {
   /** @type {Map<number, Position>} The step that produced each event. */
   producers = new Map();
   /** @type {Map<number, Position>} The first step that handled each event. */
@@ -59,6 +61,11 @@ class Steps {
     return focus && { activation: focus[0], step: focus[1] };
   }
 
+  /** @param {Position | null} position */
+  isFocus(position) {
+    return position !== null && position.activation === this.data.focus?.[0] && position.step === this.data.focus[1];
+  }
+
   /** @param {Position} position */
   has({ activation, step }) {
     return this.activations[activation]?.steps[step] !== undefined;
@@ -74,11 +81,11 @@ class Steps {
   }
 
   /**
-   * The last step of the activation that spawned or woke this one, if it was recorded.
-   * @param {number} activation
+   * The last step of the activation that spawned or woke that of a step, if it was recorded.
+   * @param {Position | null} from
    */
-  triggerOf(activation) {
-    const { trigger } = this.activations[activation];
+  triggerOf(from) {
+    const trigger = from && this.activations[from.activation].trigger;
     const position = trigger === null ? null : { activation: trigger, step: this.activations[trigger].steps.length - 1 };
     return position && this.has(position) ? position : null;
   }
@@ -215,17 +222,14 @@ class Steps {
    * @returns {Moment}
    */
   momentOf({ activation, step }) {
-    const { run, activations } = this;
-    const { at_us: start, cause, events, writes } = activations[activation];
-    const moment = run.momentAt(start);
-    // Several activations can share a microsecond.
-    for (let later = activation; activations[later]?.at_us === start; later++) {
-      for (const [, event] of activations[later].events) moment.event = Math.min(moment.event, event - 1);
-      for (const [, write] of activations[later].writes) moment.writes = Math.min(moment.writes, write);
-    }
-    moment.event = Math.max(moment.event, cause ?? -1);
+    const { run } = this;
+    const { at_us: start, cause, events, writes, order } = this.activations[activation];
+    // An older trace says only that the step followed its cause, and the previous microsecond.
+    const [, eventsBefore, writesBefore, delay] = order?.findLast(([first]) => first <= step) ??
+      [0, Math.max(cause ?? -1, run.lastBefore(start - 1)) + 1, run.variables.countBy(start - 1, Infinity), 0];
+    const moment = { time: start + delay, event: eventsBefore - 1, writes: writesBefore };
     for (const [producer, event] of events) if (producer <= step) moment.event = Math.max(moment.event, event);
     for (const [writer, write] of writes) if (writer <= step) moment.writes = Math.max(moment.writes, write + 1);
-    return { ...moment, time: Math.max(start, run.at[moment.event] ?? 0, run.variables.at[moment.writes - 1] ?? 0) };
+    return run.momentAfter(moment);
   }
 }

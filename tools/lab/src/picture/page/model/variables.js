@@ -1,5 +1,7 @@
 // The watched variables of a run: every write, with its source line, and the values at any moment.
-"use strict";
+import { partitionPoint, totals } from "./file.js";
+/** @import { TraceFile } from "./file.js" */
+/** @import { Moment } from "./run.js" */
 
 /**
  * @typedef {{text: string, write: number}} Value `Debug` text, and the write that stored it.
@@ -28,7 +30,7 @@ function wholeText({ text, elements }) {
   return `${text[0]}${listed.join(", ")}${text[1]}`;
 }
 
-class Variables {
+export class Variables {
   /** @type {Map<number, number[]>[]} The writes, by node and field. */
   histories;
   /** @type {Map<number[], {count: number, variable: Variable}>} The last value of each history, to continue from. */
@@ -96,6 +98,17 @@ class Variables {
   }
 
   /**
+   * The moment just after a write, and those that were recorded with it.
+   * @param {number} write
+   * @returns {Moment}
+   */
+  momentOf(write) {
+    let writes = write + 1;
+    while (this.areSimultaneous(write, writes)) writes++;
+    return { time: this.at[write], event: this.after[write] - 1, writes };
+  }
+
+  /**
    * The variables of a node's incarnation that began at the event `started`.
    * @param {number} node
    * @param {Moment} moment
@@ -156,8 +169,6 @@ class Variables {
     const history = all.filter((other) => key[other] === key[write]);
     const previous = history.findLast((other) => other < write);
     const isReplaced = all.some((other) => key[other] === 0 && other > (previous ?? -1) && other < write);
-    let writes = write + 1;
-    while (this.areSimultaneous(write, writes)) writes++;
     let old = previous === undefined || isReplaced ? undefined : this.texts[value[previous] - 1];
     if (key[write] === 0 && (old === "{}" || old === "[]")) old = wholeText(this.replay(all, all.indexOf(write)));
     return {
@@ -169,7 +180,6 @@ class Variables {
       location: this.lines[line[write]],
       thread: this.threads[thread[write]],
       cause: cause[write] ? this.after[write] - cause[write] : null,
-      moment: { time: this.at[write], event: this.after[write] - 1, writes },
       previous,
       next: history.find((other) => other > write),
     };

@@ -1,26 +1,31 @@
 // Explains the selected event: what it changed and by which rule, what caused it, and how it relates to a second one.
-"use strict";
+import { button, html } from "../dom.js";
+import { ROLES, WHAT } from "../model/file.js";
+import { say, words } from "../words.js";
+import { writeInWords } from "./listing.js";
+/** @import { Run } from "../model/run.js" */
+/** @import { Page } from "../page.js" */
 
 /** The most writes that are listed for an event. */
 const WRITES_MAX = 12;
 
 /** @param {Page} page */
-function details(page) {
+export function details(page) {
   const { run, view } = page;
-  const { event, second } = view;
+  const { event, second } = page.selection;
   if (event === null) return [html("p", { class: "hint" }, words.noEvent)];
   /** @param {number} target */
-  const link = (target) => button(run.inWords(target), () => page.choose(target), { class: "link" });
+  const link = (target) => button(run.inWords(target), () => page.dispatch({ type: "event", event: target }), { class: "link" });
   /** @type {HTMLElement[]} */
   const parts = [html("p", {}, html("small", {}, `${view.timeInWords(run.at[event])} `), html("b", {}, run.inWords(event)))];
   if (second !== null) parts.push(html("p", {}, link(second)), html("p", {}, view.relation));
-  const hasPath = page.steps.ofEvent(event) !== undefined || page.execution.pathOfEvent(event).lines.length > 0;
+  const hasPath = run.steps.ofEvent(event) !== undefined || run.execution.pathOfEvent(event).lines.length > 0;
   const origin = hasPath || run.variables.locations.get(event) ? event : run.sending[event];
   const location = run.variables.locations.get(origin);
   const label = hasPath ? words.stepThrough : location && html("code", {}, location);
-  if (label) parts.push(html("p", {}, button(label, () => page.showSource({ event: origin }), { class: "link" })));
+  if (label) parts.push(html("p", {}, button(label, () => page.dispatch({ type: "codeOfEvent", event: origin }), { class: "link" })));
   for (const write of run.variables.causedBy(event).slice(-WRITES_MAX)) {
-    parts.push(html("p", {}, button(html("code", {}, writeInWords(run.variables.describe(write))), () => page.goToWrite(write), { class: "link" })));
+    parts.push(html("p", {}, button(html("code", {}, writeInWords(run.variables.describe(write))), () => page.dispatch({ type: "write", write }), { class: "link" })));
   }
   // Any change on the way to a violation may be the mistake, so no rule is cited to justify it.
   const isSuspect = run.verdict?.chain.includes(event) || run.verdict?.told.some(([told]) => told === event);
@@ -44,7 +49,7 @@ function details(page) {
  * @param {number} what
  * @param {number} value
  */
-function valueInWords(run, node, what, value) {
+export function valueInWords(run, node, what, value) {
   if (what === WHAT.ROLE) return words[ROLES[value]];
   if (what === WHAT.UP) return value ? words.up : words.down;
   if (what === WHAT.VOTE) return value < 0 ? "–" : run.peerName(node, value);

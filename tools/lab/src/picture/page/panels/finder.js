@@ -1,5 +1,9 @@
 // The search box that opens a source file, a line, or a function by its name.
-"use strict";
+import { byId, field, html, scrollToItem, set } from "../dom.js";
+import { baseName } from "../model/execution.js";
+import { compareOrders } from "../model/hits.js";
+import { words } from "../words.js";
+/** @import { Page } from "../page.js" */
 
 /** @typedef {{name: string, file: string, line: number | null}} Target A file has no line. */
 
@@ -35,7 +39,7 @@ function findTargets(sources, query, used) {
   return targets.sort((one, other) => compareOrders(rank(one), rank(other))).slice(0, MATCHES_MAX);
 }
 
-class Finder {
+export class Finder {
   input = field("find");
   /** @type {Target[]} */
   targets = [];
@@ -53,7 +57,7 @@ class Finder {
   }
 
   search() {
-    const { host: { sources = new Map() }, execution } = this.page;
+    const { sources = new Map(), execution } = this.page.run;
     this.targets = findTargets(sources, this.input.value, execution.data?.files.map(({ path }) => path) ?? []);
     this.selected = 0;
     this.draw();
@@ -74,8 +78,8 @@ class Finder {
   open({ file, line }) {
     this.input.value = "";
     this.input.blur();
-    this.page.showSource({ location: `${file}:${line ?? 1}` });
-    this.page.hitList.show(line === null ? "" : `${file}:${line}`);
+    this.page.dispatch({ type: "line", location: `${file}:${line ?? 1}` });
+    this.page.dispatch({ type: "listHits", location: line === null ? "" : `${file}:${line}` });
   }
 
   draw() {

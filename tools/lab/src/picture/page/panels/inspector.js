@@ -1,6 +1,14 @@
 // The selected node: a server's watched variables or inferred state, or a client's operations. In a sharded run, the
 // groups follow.
-"use strict";
+import { termColour } from "../cluster/ring.js";
+import { button, byId, html, render, scrollToItem, set, withCode } from "../dom.js";
+import { KIND, WHAT } from "../model/file.js";
+import { callsOf, positionOf } from "../model/selection.js";
+import { say, seconds, words } from "../words.js";
+import { valueInWords } from "./details.js";
+/** @import { Server } from "../model/cluster.js" */
+/** @import { Value, Variable } from "../model/variables.js" */
+/** @import { Page } from "../page.js" */
 
 /** A collection shows this many elements until it is expanded, and this many more with each click. */
 const ELEMENTS = { short: 7, long: 3, more: 50 };
@@ -20,30 +28,29 @@ function rankOf({ meaning, isConstant }) {
 /** The number of a server's latest events that are listed, and their kinds. */
 const RECENT = { count: 60, kinds: [KIND.SAVED, KIND.TOOK, KIND.APPLIED, KIND.STARTED, KIND.CRASHED, KIND.FAULT, KIND.NOTE] };
 
-class Inspector {
+export class Inspector {
   /** @type {Record<string, number>} The additional elements that are shown, by field. */
   expanded = {};
 
   /** @param {Page} page */
   constructor(page) {
     this.page = page;
-    set(byId("output"), { toggle: () => page.draw() });
-    set(byId("threads"), { toggle: () => page.draw() });
+    set(byId("output"), { toggle: () => page.render() });
+    set(byId("threads"), { toggle: () => page.render() });
   }
 
-  /** @param {Server[]} servers */
-  draw(servers) {
+  draw() {
     const { page } = this;
-    const { node, run } = page;
+    const { node, run, state: { servers } } = page;
     const server = servers.find((one) => one.node === node);
     const nodes = [...servers.map((one) => one.node), ...run.clients.nodes];
     this.drawGroups();
     render(byId("nodes"), [nodes, node, run.names], () => nodes.map((one, place) =>
-      button(run.names[one], () => page.selectNode(one), { "aria-pressed": String(one === node), "aria-keyshortcuts": place })));
+      button(run.names[one], () => page.dispatch({ type: "node", node: one }), { "aria-pressed": String(one === node), "aria-keyshortcuts": place })));
     byId("inferred").hidden = !server;
     byId("scripted").hidden = !server?.isScripted;
     const [from, to] = run.variables.gap;
-    const isInGap = server !== undefined && from <= page.player.time && page.player.time < to;
+    const isInGap = server !== undefined && from <= page.time && page.time < to;
     render(set(byId("gap"), { hidden: !isInGap }), [from, to], () => [say(words.variablesGap, { from: seconds(from), to: seconds(to) })]);
     set(byId("variables"), { "data-stale": server?.status === "crashed" });
     if (server) {
@@ -51,17 +58,17 @@ class Inspector {
       this.drawVariables(server);
     } else this.drawOperations(node);
     if (byId("output").hasAttribute("open")) this.drawOutput(node);
-    if (set(byId("threads"), { hidden: !page.execution.data }).hasAttribute("open")) this.drawThreads(node);
+    if (set(byId("threads"), { hidden: !page.run.execution.data }).hasAttribute("open")) this.drawThreads(node);
   }
 
   /** @param {number} node */
   drawThreads(node) {
     const { page } = this;
-    const activation = page.steps.activations[page.source.position?.activation ?? -1];
-    const waits = page.execution.waitsAt(node, page.player.time, activation?.node === node ? activation.thread : undefined);
-    const isPartial = page.player.time < (page.execution.data?.waits.from_us ?? 0);
+    const activation = page.run.steps.activations[positionOf(page.selection)?.activation ?? -1];
+    const waits = page.run.execution.waitsAt(node, page.time, activation?.node === node ? activation.thread : undefined);
+    const isPartial = page.time < (page.run.execution.data?.waits.from_us ?? 0);
     /** @type {(label: string, location: string | null) => HTMLElement} */
-    const link = (label, location) => (location ? button(label, () => page.showSource({ location }), { class: "link", title: location }) : html("span", {}, label));
+    const link = (label, location) => (location ? button(label, () => page.dispatch({ type: "line", location }), { class: "link", title: location }) : html("span", {}, label));
     render(byId("waits"), [page.revision, waits, isPartial], () => [
       ...waits.map(({ thread, kind, line, since, count, isNext, holder, waker, spawned_at }) => html("li", { class: "origin" },
         html("b", {}, count > 1 ? `${thread} × ${count}` : thread),
@@ -76,13 +83,13 @@ class Inspector {
   /** @param {number} node */
   drawOperations(node) {
     const { page } = this;
-    const operations = page.run.clients.history(node, page.player.moment, RECENT.count).reverse();
+    const operations = page.run.clients.history(node, page.state.moment, RECENT.count).reverse();
     // The calls of a lock or a controller are not recorded as operations.
     const isRecorded = page.run.clients.operations[node].length > 0;
     render(byId("variables"), [isRecorded, operations], () => !isRecorded ? [] : [
       html("div", { class: "row heading" }, html("h2", {}, words.operations)),
       html("ol", { id: "operations", class: "list" }, ...operations.map(({ number, text, event, isPending, isProof }) =>
-        html("li", { "data-proof": isProof }, html("button", { type: "button", class: "item", click: () => page.choose(event) },
+        html("li", { "data-proof": isProof }, html("button", { type: "button", class: "item", click: () => page.dispatch({ type: "event", event }) },
           html("small", {}, `#${number}`), html("code", {}, text), isPending ? html("small", {}, words.waiting) : "")))),
       operations.length === 0 ? html("p", { class: "hint" }, words.noOperations) : "",
     ]);
@@ -93,49 +100,60 @@ class Inspector {
     const { page } = this;
     const latest = Math.max(...variables.map((variable) => variable.latest));
     const list = byId("variables");
-    const isNew = render(list, [page.revision, latest, page.source.write, this.expanded], () =>
+    const mentioned = this.mentioned();
+    const isNew = render(list, [page.revision, page.node, latest, [...mentioned], page.selection.write, this.expanded], () =>
       // The service starts after its Raft, and is what its author wants to see first.
       [...new Set(variables.map(({ owner }) => owner))].reverse().flatMap((owner) => [
         html("div", { class: "row heading" }, html("h2", {}, owner), html("small", {}, words.clickValue)),
         html("dl", {}, ...variables.filter((one) => one.owner === owner).sort((one, other) => rankOf(one) - rankOf(other))
-          .map((one) => this.row(one, variables, latest))),
+          .map((one) => this.row(one, variables, latest, mentioned))),
       ]));
     if (isNew) scrollToItem(byId("state"), list.querySelector("[aria-current]"));
+  }
+
+  /** The words in the selected event, and in the arguments of the calls that are shown. They may be keys of a map. */
+  mentioned() {
+    const { run, selection } = this.page;
+    const texts = callsOf(run, selection).flatMap((call) => call.arguments.map(({ text }) => text));
+    if (selection.event !== null) texts.push(run.textOf(selection.event));
+    return new Set(texts.join(" ").match(/"(?:[^"\\]|\\.)*"|[\w./]+/g));
   }
 
   /**
    * @param {Variable} variable
    * @param {Variable[]} all
    * @param {number} latest The server's last write.
+   * @param {Set<string>} mentioned
    */
-  row(variable, all, latest) {
+  row(variable, all, latest, mentioned) {
     const { page } = this;
     const { name, elements } = variable;
     /** @param {number} write */
     const isLatest = (write) => page.run.variables.areSimultaneous(write, latest);
     /** @type {(value: Value, label: string, key?: string) => HTMLElement} */
     const chip = ({ text, write }, label, key = "") => html("button", {
-      type: "button", class: "value", title: label, "data-changed": isLatest(write), "aria-current": write === page.source.write && "true",
-      click: () => page.goToWrite(write),
+      type: "button", class: "value", title: label, "data-changed": isLatest(write), "aria-current": write === page.selection.write && "true",
+      click: () => page.dispatch({ type: "write", write }),
     }, key && html("small", {}, `${key} `), text);
 
     const isSet = [...elements.values()].every(({ text }) => text === "");
     const isShort = variable.text === "[]" && elements.size <= ELEMENTS.short && [...elements.values()].every(({ text }) => text.length < 7);
     const limit = (isShort || isSet ? ELEMENTS.short : ELEMENTS.long) + (this.expanded[name] ?? 0);
-    const newest = new Set([...elements.values()].sort((one, other) => other.write - one.write).slice(0, limit));
-    const chips = [...elements].filter(([, value]) => newest.has(value)).map(([key, value]) =>
+    /** @param {string} key */
+    const isMentioned = (key) => Number(variable.text === "{}" && variable.meaning !== "Log" && mentioned.has(key));
+    const ranked = [...elements].sort(([oneKey, one], [otherKey, other]) => isMentioned(otherKey) - isMentioned(oneKey) || other.write - one.write);
+    const shown = new Set(ranked.slice(0, limit).map(([key]) => key));
+    const chips = [...elements].filter(([key]) => shown.has(key)).map(([key, value]) =>
       chip(isSet ? { ...value, text: key } : value, `${name}[${key}]`, isShort || isSet || value.text.startsWith(`${key}@`) ? "" : key));
     if (elements.size === 0) chips.push(chip({ text: variable.text, write: variable.latest }, name));
     if (elements.size > limit) {
-      chips.unshift(button(say(words.more, { count: elements.size - limit }), () => {
-        this.expanded[name] = (this.expanded[name] ?? 0) + ELEMENTS.more;
-        page.draw();
-      }, { class: "link" }));
+      chips.unshift(button(say(words.more, { count: elements.size - limit }),
+        () => page.adjust(() => (this.expanded[name] = (this.expanded[name] ?? 0) + ELEMENTS.more)), { class: "link" }));
     }
     const leaf = shortName(variable);
     // The name leads to the last write of any kind, which for a truncated log has no element to click.
     return html("div", { class: elements.size > 0 && !isShort ? "long" : "", "data-changed": isLatest(variable.latest) },
-      html("dt", {}, button(all.some((other) => other.name === leaf) ? name : leaf, () => page.goToWrite(variable.latest))),
+      html("dt", {}, button(all.some((other) => other.name === leaf) ? name : leaf, () => page.dispatch({ type: "write", write: variable.latest }))),
       html("dd", {}, ...chips));
   }
 
@@ -145,8 +163,8 @@ class Inspector {
    * @param {Server[]} servers
    */
   drawInferred({ node, status, term, vote, commit, applied, isCutFrom }, servers) {
-    const { run, view, mode } = this.page;
-    const changes = view.event === null ? [] : run.changesOf(view.event).filter(({ server }) => server === node);
+    const { run, selection: { event, mode } } = this.page;
+    const changes = event === null ? [] : run.changesOf(event).filter(({ server }) => server === node);
     const rows = [[WHAT.ROLE, 0], [WHAT.TERM, term], [WHAT.VOTE, vote], [WHAT.COMMIT, commit], [WHAT.APPLIED, applied]]
       .filter(([what]) => !run.variables.isExact(node, what))
       .map(([what, value]) => ({
@@ -169,10 +187,10 @@ class Inspector {
 
   /** @param {number} node */
   drawOutput(node) {
-    const { run, player, revision } = this.page;
+    const { run, state, revision } = this.page;
     /** @type {number[]} */
     const events = [];
-    for (let { event } = player.moment; event >= 0 && events.length < RECENT.count; event--) {
+    for (let { event } = state.moment; event >= 0 && events.length < RECENT.count; event--) {
       if (run.node[event] === node && RECENT.kinds.includes(run.kind[event])) events.unshift(event);
     }
     const list = byId("recent");
@@ -182,27 +200,19 @@ class Inspector {
 
   drawGroups() {
     const { page } = this;
-    const { run, view, player: { moment } } = page;
-    const states = run.statesAfter(moment.event);
-    const cards = run.groups.map((group) => {
-      /** @param {(state: ServerState) => boolean} isMeant */
-      const named = (isMeant) => nodesOf(group).filter((node) => isMeant(states[node])).map((node) => run.names[node]);
-      const { serves, hasFrozen, waitsFor } = shardsAt(run, group, moment.time);
-      /** @type {[string, (string | number)[]][]} */
-      const fields = [
-        [words.serves, serves], [words.hasFrozen, hasFrozen], [words.waitsFor, waitsFor],
-        [words.leader, named(({ isUp, role }) => isUp && ROLES[role] === "leader")], [words.down, named(({ isUp }) => !isUp)],
-      ];
-      return { group, isUnfolded: view.unfolded.has(group), fields: fields.filter(([, values]) => values.length > 0) };
-    });
-    render(byId("groups"), [page.revision, cards, view.shard], () => cards.map(({ group, isUnfolded, fields }, place) => {
+    const { view, state, selection: { shard } } = page;
+    const cards = state.groups.map(({ group, ...lists }) => ({
+      group, isUnfolded: view.unfolded.has(group),
+      fields: Object.entries(lists).filter(([, values]) => values.length > 0),
+    }));
+    render(byId("groups"), [page.revision, cards, shard], () => cards.map(({ group, isUnfolded, fields }, place) => {
       /** @param {string | number} value */
-      const item = (value) => (typeof value === "string" ? html("span", {}, value) : button(String(value), () => page.followShard(value), {
-        id: `shard${value}${group.letter}`, "aria-label": say(words.shard, { shard: value }), "aria-pressed": String(value === view.shard),
+      const item = (value) => (typeof value === "string" ? html("span", {}, value) : button(String(value), () => page.dispatch({ type: "shard", shard: value }), {
+        id: `shard${value}${group.letter}`, "aria-label": say(words.shard, { shard: value }), "aria-pressed": String(value === shard),
       }));
       return html("div", { class: "group", "--term": termColour(place + 1) },
         button(say(words.group, group), () => page.fold(group), { id: `group${group.letter}`, "aria-expanded": String(isUnfolded) }),
-        html("dl", {}, ...fields.map(([name, values]) => html("div", {}, html("dt", {}, name), html("dd", {}, ...values.map(item))))));
+        html("dl", {}, ...fields.map(([name, values]) => html("div", {}, html("dt", {}, Reflect.get(words, name)), html("dd", {}, ...values.map(item))))));
     }));
   }
 }

@@ -1,5 +1,13 @@
 // The lines of a source file, with the values that were recorded on them. Without the file's text, only the values.
-"use strict";
+import { button, html, set } from "../dom.js";
+import { baseName, splitLocation } from "../model/execution.js";
+import { positionOf } from "../model/selection.js";
+import { say, seconds, words } from "../words.js";
+/** @import { Attributes } from "../dom.js" */
+/** @import { Site } from "../model/file.js" */
+/** @import { FrameValue, SiteValue } from "../model/steps.js" */
+/** @import { Variables } from "../model/variables.js" */
+/** @import { Page } from "../page.js" */
 
 /**
  * @typedef {object} Annotations What a call has done. The maps are by line number.
@@ -12,7 +20,7 @@
 const RUST_TOKENS = /(\/\/.*)|("(?:\\.|[^"\\])*")|\b(as|break|const|continue|else|enum|fn|for|if|impl|in|let|loop|match|move|mut|pub|return|self|struct|use|while)\b/;
 
 /** A line lists this many writes, and as many events. */
-const EFFECTS_MAX = 3;
+export const EFFECTS_MAX = 3;
 
 /** Longer texts are shortened until the reader asks for them in full. */
 const NOTE_LENGTH_MAX = 150;
@@ -31,10 +39,10 @@ const comparePoints = (one, other) => one[0] - other[0] || one[1] - other[1];
 const encloses = (outer, inner) => comparePoints(outer.span, inner.span) <= 0 && comparePoints(inner.span.slice(2), outer.span.slice(2)) <= 0;
 
 /** @param {SiteValue} value */
-const bindingInWords = ({ name, text }) => `${name} = ${text}`;
+export const bindingInWords = ({ name, text }) => `${name} = ${text}`;
 
 /** @param {ReturnType<Variables["describe"]>} write */
-function writeInWords({ name, key, old, text }) {
+export function writeInWords({ name, key, old, text }) {
   // A set's member has no value.
   if (key !== null && (text ?? old) === "") return `${name}: ${say(text === undefined ? words.removedMember : words.addedMember, { key })}`;
   return `${name}${key === null ? "" : `[${key}]`}: ${old === undefined ? "" : `${old} → `}${text ?? words.removed}`;
@@ -48,18 +56,23 @@ const excerpt = (lines, [first, start], [last, end]) => lines.slice(first - 1, l
   .map((line, index) => [...line].slice(index === 0 ? start - 1 : 0, first + index === last ? end - 1 : undefined).join(""))
   .join("\n").replace(/\n\s*(?=\.)/g, "").replace(/\n\s*/g, " ");
 
+/** @param {SiteValue} condition Its outcome includes any `!` before it. */
+const outcomeOf = ({ text, is_negated }) => (is_negated ? String(text === "false") : text);
+
 /**
  * A part of a condition with its outcome. Operands are replaced by their values, as in `3 > 2 → true`.
  * @param {SiteValue} condition
  * @param {SiteValue[]} operands
  * @param {string[] | null} lines
  */
-function conditionInWords({ span, text }, operands, lines) {
-  if (!lines) return say(operands.length > 0 ? words.comparison : words.condition, { outcome: text, operands: operands.map((one) => one.text).join(", ") });
-  if (/\blet\s+$/.test(excerpt(lines, [span[0], 1], span))) return text === "true" ? words.matched : words.notMatched;
+function conditionInWords(condition, operands, lines) {
+  const { span } = condition;
+  const outcome = outcomeOf(condition);
+  if (!lines) return say(operands.length > 0 ? words.comparison : words.condition, { outcome, operands: operands.map((one) => one.text).join(", ") });
+  if (/\blet\s+$/.test(excerpt(lines, [span[0], 1], span))) return outcome === "true" ? words.matched : words.notMatched;
   const starts = [span, ...operands.map((operand) => operand.span.slice(2))];
-  const parts = starts.map((start, index) => excerpt(lines, start, operands[index]?.span ?? span.slice(2)) + (operands[index]?.text ?? ""));
-  return `${parts.join("")} → ${text}`;
+  const code = starts.map((start, index) => excerpt(lines, start, operands[index]?.span ?? span.slice(2)) + (operands[index]?.text ?? "")).join("");
+  return `${!condition.is_negated ? code : operands.length > 0 ? `!(${code})` : `!${code}`} → ${outcome}`;
 }
 
 /**
@@ -68,7 +81,7 @@ function conditionInWords({ span, text }, operands, lines) {
  * @param {V[]} values
  * @param {string[] | null} lines
  */
-function valuesInWords(values, lines) {
+export function valuesInWords(values, lines) {
   const sorted = values.toSorted((one, other) => comparePoints(one.span, other.span));
   /** @param {Site} operand */
   const comparisonOf = (operand) => sorted.findLast((one) => one.kind === "condition" && encloses(one, operand));
@@ -83,7 +96,7 @@ function valuesInWords(values, lines) {
   });
 }
 
-class Listing {
+export class Listing {
   element = html("pre", { class: "listing", tabindex: 0 });
   /** The file that is shown. */
   file = "";
@@ -98,13 +111,18 @@ class Listing {
     set(this.element, { click: (event) => this.click(/** @type {HTMLElement} */ (event.target)) });
   }
 
+  /** Makes the next drawing start afresh. */
+  forget() {
+    Object.assign(this, { file: "", isExpanded: false });
+  }
+
   /**
    * Lists the hits of a line, unless the reader has selected text or pressed a button.
    * @param {HTMLElement} target
    */
   click(target) {
     const number = target.closest("[data-number]")?.getAttribute("data-number");
-    if (number && !target.closest("button") && getSelection()?.isCollapsed) this.page.hitList.show(`${this.file}:${number}`);
+    if (number && !target.closest("button") && getSelection()?.isCollapsed) this.page.dispatch({ type: "listHits", location: `${this.file}:${number}` });
   }
 
   /**
@@ -120,7 +138,8 @@ class Listing {
     if (isPanic) notes.push({ line: current, note: html("samp", { class: "panic" }, words.panicked) });
     const conditions = values.filter(({ kind, isOld }) => kind === "condition" && !isOld);
     const numbers = lines?.map((_, index) => index + 1) ?? [...new Set([current, ...ran.keys(), ...notes.map(({ line }) => line)])].sort((one, other) => one - other);
-    const { hits, hitList: { location: listed } } = this.page;
+    const { hits, execution } = this.page.run;
+    const listed = hits.lineFor(this.page.selection.hitLine);
     const scrolled = file === this.file ? this.element.scrollTop : null;
     this.element.replaceChildren(...numbers.map((number) => {
       const text = lines?.[number - 1] ?? `${baseName(file)}:${number}`;
@@ -137,7 +156,7 @@ class Listing {
     // A click on a line must not scroll back to the current one.
     const isClick = scrolled !== null && location === this.drawn.location && listed !== this.drawn.listed;
     this.drawn = { location, listed };
-    if (!isClick) return this.reveal(scrolled, lines && this.page.execution.functionAt(location)?.lines.start);
+    if (!isClick) return this.reveal(scrolled, lines && execution.functionAt(location)?.lines.start);
     this.element.scrollTop = scrolled;
     this.centre(this.element.querySelector("[data-listed]"));
   }
@@ -181,10 +200,11 @@ class Listing {
     const parts = [];
     let done = 0;
     const here = conditions.filter(({ span }) => span[0] <= number && number <= span[2]).sort((one, other) => comparePoints(one.span, other.span));
-    for (const { span, text: outcome } of here) {
+    for (const condition of here) {
+      const { span } = condition;
       const [from, to] = [span[0] < number ? text.search(/\S|$/) : span[1] - 1, span[2] > number ? characters.length : span[3] - 1];
       if (from < done) continue;
-      parts.push(...highlighted(characters.slice(done, from).join("")), html("span", { class: "condition", "data-outcome": outcome }, ...highlighted(characters.slice(from, to).join(""))));
+      parts.push(...highlighted(characters.slice(done, from).join("")), html("span", { class: "condition", "data-outcome": outcomeOf(condition) }, ...highlighted(characters.slice(from, to).join(""))));
       done = to;
     }
     return [...parts, ...highlighted(characters.slice(done).join(""))];
@@ -195,13 +215,13 @@ class Listing {
    * @param {string[] | null} lines
    */
   valueNotes(values, lines) {
-    const { steps, source } = this.page;
+    const { steps } = this.page.run;
     return valuesInWords(values, lines).flatMap(({ value, text }) => {
       const { kind, span, activation, isOld } = value;
       if (kind === "arm") return isOld ? [] : [{ line: span[0], note: this.note(words.matched, { "data-outcome": "true" }) }];
       // The thread may have assigned the variable again in steps that were not recorded.
-      const isUncertain = steps.data.is_partial && kind !== "argument" && activation !== source.position?.activation;
-      const note = this.note(text, { "data-outcome": kind === "condition" && value.text, "data-old": isOld, title: isOld && words.earlierIteration });
+      const isUncertain = steps.data.is_partial && kind !== "argument" && activation !== positionOf(this.page.selection)?.activation;
+      const note = this.note(text, { "data-outcome": kind === "condition" && outcomeOf(value), "data-old": isOld, title: isOld && words.earlierIteration });
       if (isUncertain) note.append(html("small", {}, say(words.asOf, { time: seconds(steps.activations[activation].at_us) })));
       return [{ line: span[0], note }];
     });
@@ -231,9 +251,6 @@ class Listing {
 
   /** @param {string} label */
   expander(label) {
-    return button(label, () => {
-      this.isExpanded = true;
-      this.page.draw();
-    }, { class: "link", title: words.showAll, "aria-description": words.showAll });
+    return button(label, () => this.page.adjust(() => (this.isExpanded = true)), { class: "link", title: words.showAll, "aria-description": words.showAll });
   }
 }

@@ -1,5 +1,7 @@
 // Shows a failure report from its sections, which `labtrace/src/report/mod.rs` defines. The browser wraps the text.
-"use strict";
+import { html } from "../dom.js";
+import { baseName } from "../model/execution.js";
+/** @import { TraceFile } from "../model/file.js" */
 
 /**
  * @typedef {{secs: number, nanos: number}} Duration
@@ -36,26 +38,10 @@ function sourceLabel(source) {
 }
 
 /**
- * The source lines that a run's report cites, in order, each with the text of its row.
- * @param {TraceFile} file
- * @param {string} [kind] Only those in sections of this kind.
- */
-const reportSources = ({ report }, kind) => (report?.sections ?? [])
-  .filter((section) => kind === undefined || section.kind === kind)
-  .flatMap(({ rows }) => rows.map(({ change, detail }) => change ?? detail))
-  .flatMap((row) => (row?.source ? [{ ...row.source, text: row.text }] : []));
-
-/**
- * The line of a panic, or else the first line that the report cites.
- * @param {TraceFile} file
- */
-const failureSource = (file) => reportSources(file, "stack").at(0) ?? reportSources(file).at(0);
-
-/**
  * True if the report's first evidence is what threads wait for.
  * @param {TraceFile} file
  */
-function isAboutWaiting({ report }) {
+export function isAboutWaiting({ report }) {
   const first = report?.sections.find(({ kind }) => !["observed", "checked", "expected", "steps"].includes(kind));
   return first?.kind === "threads" || first?.kind === "wake_up";
 }
@@ -98,7 +84,7 @@ function reportRow({ sentence, preformatted, step, event, change, detail, table,
  * @param {TraceFile} file
  * @returns {HTMLElement[]}
  */
-function reportElements({ report, verdict }) {
+export function reportElements({ report, verdict }) {
   if (!report?.heading) return [html("pre", {}, verdict?.report ?? "")];
   const { test, seed, at, class: kind } = report.heading;
   const sections = report.sections.map((section) => html("section", {},

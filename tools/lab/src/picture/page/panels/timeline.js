@@ -1,5 +1,11 @@
 // The playback controls, and a slider over the whole run: the servers' terms and roles, and the clients' operations.
-"use strict";
+import { termColour } from "../cluster/ring.js";
+import { byId, field, html, iconButton, render, set, svg } from "../dom.js";
+import { ROLES } from "../model/file.js";
+import { stepBy } from "../stepping.js";
+import { seconds, words } from "../words.js";
+/** @import { Run } from "../model/run.js" */
+/** @import { Page } from "../page.js" */
 
 /** The height of a lane, and of all lanes together, at most. */
 const TIMELINE = { lane: 12, lanes: 84 };
@@ -7,7 +13,9 @@ const TIMELINE = { lane: 12, lanes: 84 };
 /** The width of the lanes' coordinate system. */
 const TIMELINE_UNITS = 2000;
 
-class Timeline {
+export class Timeline {
+  /** The view for which the unit of a step was last chosen. */
+  mode = "";
   picture = svg("svg", { "aria-hidden": "true" });
   /** Frames the part that the diagram shows. */
   range = html("div", { class: "range" });
@@ -17,26 +25,28 @@ class Timeline {
   /** @param {Page} page */
   constructor(page) {
     this.page = page;
-    set(this.slider, { input: () => page.seek(this.slider.valueAsNumber) });
+    set(this.slider, { input: () => page.dispatch({ type: "seek", time: this.slider.valueAsNumber }) });
     set(byId("speed"), { change: () => (page.player.speed = Number(field("speed").value)) });
     byId("playback").append(this.element);
   }
 
   draw() {
     const { page } = this;
-    const { run, view, player: { time, isPlaying } } = page;
+    const { run, view, time, player: { isPlaying }, selection: { mode } } = page;
+    if (mode !== this.mode) field("unit").value = mode === "cluster" ? "round" : "event";
+    this.mode = mode;
     const clock = run.file.run.counts_lines ? view.timeInWords(time) : seconds(time);
     const [from, to] = [view.from, view.to].map((place) => this.x(Math.min(Math.max(view.scale.time(place), 0), run.end)));
     render(this.picture, page.revision, () => this.shapes(run));
     set(this.element, { "--now": this.x(time) });
-    set(this.range, { hidden: page.mode !== "diagram", "--from": from, "--to": to });
+    set(this.range, { hidden: mode !== "diagram", "--from": from, "--to": to });
     set(this.slider, { max: run.end, "aria-valuetext": clock }).valueAsNumber = time;
     byId("clock").textContent = clock;
     const toggle = isPlaying ? "pause" : "play";
     render(byId("transport"), toggle, () => [
-      iconButton("back", words.back, () => step(page, -1)),
+      iconButton("back", words.back, () => stepBy(page, -1)),
       iconButton(toggle, words[toggle], () => page.togglePlayback()),
-      iconButton("forward", words.forward, () => step(page, 1)),
+      iconButton("forward", words.forward, () => stepBy(page, 1)),
     ]);
   }
 

@@ -1,0 +1,34 @@
+// Steps through a run by events, messages, faults and other units.
+import { field } from "./dom.js";
+import { KIND } from "./model/file.js";
+/** @import { Run } from "./model/run.js" */
+/** @import { Page } from "./page.js" */
+
+const FAULTS = [KIND.CRASHED, KIND.STARTED, KIND.FAULT, KIND.NETWORK, KIND.LOST, KIND.STALLED];
+
+/** @type {Record<string, (run: Run, event: number, from: number) => boolean>} The events at which each unit stops. */
+const UNITS = {
+  event: () => true,
+  message: (run, event) => run.kind[event] === KIND.RECEIVED || run.kind[event] === KIND.LOST,
+  change: (run, event) => run.firstChange[event] > 0,
+  fault: (run, event) => FAULTS.includes(run.kind[event]),
+  check: (run, event) => run.kind[event] === KIND.CHECKED || event === run.violation,
+  faultOrCheck: (...position) => UNITS.fault(...position) || UNITS.check(...position),
+  effect: (run, event, from) => run.cause[event] === from,
+};
+
+/**
+ * @param {Page} page
+ * @param {number} direction 1 or -1
+ */
+export function stepBy(page, direction, unit = field("unit").value) {
+  const { run, view, time } = page;
+  if (unit === "round") {
+    const steps = run.network.steps();
+    return page.dispatch({ type: "seek", time: (direction > 0 ? steps.find((one) => one > time) : steps.findLast((one) => one < time)) ?? time });
+  }
+  const from = page.selection.event ?? page.state.moment.event + Number(direction < 0);
+  for (let event = from + direction; event >= 0 && event < run.length; event += direction) {
+    if (UNITS[unit](run, event, from) && view.isShown(event)) return page.dispatch({ type: "event", event });
+  }
+}
