@@ -32,17 +32,17 @@ for (let round = 0; round < 3; round++) {
     })));
   }
   listed.push(await tab.evaluate(() => new Promise((done) => {
-    const { paths, path, lines } = page.execution.data;
+    const { paths, path, lines } = page.run.execution.data;
     const counts = lines.map(() => 0);
     for (const number of path) for (const statement of paths[number][1]) counts[statement]++;
     const location = lines[counts.indexOf(Math.max(...counts))];
     const start = performance.now();
-    page.showSource({ location });
-    page.hitList.show(location);
-    requestAnimationFrame(() => setTimeout(() => done({ time: performance.now() - start, count: page.hits.of(location).length })));
+    page.dispatch({ type: "line", location });
+    page.dispatch({ type: "listHits", location });
+    requestAnimationFrame(() => setTimeout(() => done({ time: performance.now() - start, count: page.run.hits.of(location).length })));
   })));
-  await tab.evaluate(() => page.seek(page.player.time));
-  for (const key of ["v", "0"]) await tab.keyboard.press(key);
+  await tab.evaluate(() => page.dispatch({ type: "seek", time: page.time }));
+  for (const key of ["v", "*"]) await tab.keyboard.press(key);
   // Pans slightly on each frame, first with the whole run on screen, then with a tenth of it.
   const pan = (frames) => new Promise((done) => {
     let [frame, start] = [0, performance.now()];

@@ -4,6 +4,9 @@ import { readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { after, before, test } from "node:test";
 
+import { causalChain, causalCone } from "../../../tools/lab/src/picture/page/model/causality.js";
+import { KIND, WHAT } from "../../../tools/lab/src/picture/page/model/file.js";
+import { Run } from "../../../tools/lab/src/picture/page/model/run.js";
 import { axeSource, launch, open as openPage, settled } from "./browser.mjs";
 
 const folder = `${process.env.PAGES}/`;
@@ -53,14 +56,14 @@ test("every page opens without network requests, console output, or too many sha
 test("a page opens on the report's code, and one click shows the failure and the events that led to it", async () => {
   for (const file of files) {
     const { tab } = await open(browser, file);
-    const code = await tab.evaluate(() => ({ position: page.source.position, focus: page.steps.focus }));
-    assert.deepEqual(code.position, code.focus, file);
+    const { cursor, focus } = await tab.evaluate(() => ({ cursor: page.selection.cursor, focus: page.run.steps.focus }));
+    assert.deepEqual(cursor.kind === "step" ? cursor : null, focus && { kind: "step", ...focus }, file);
     await tab.click("#failure");
     const seen = await tab.evaluate(() => {
       const { run, view } = page;
-      const place = view.scale.places[view.event];
+      const place = view.scale.places[page.selection.event];
       const proof = run.file.operations.filter((one) => one.is_proof);
-      return { verdict: run.verdict.at_us === page.player.time, isShown: place >= view.from && place <= view.to, steps: document.querySelectorAll("#story li").length, proof: proof.length, listed: document.querySelectorAll("#story [data-proof]").length };
+      return { verdict: run.verdict.at_us === page.time, isShown: place >= view.from && place <= view.to, steps: document.querySelectorAll("#story li").length, proof: proof.length, listed: document.querySelectorAll("#story [data-proof]").length };
     });
     assert.ok(seen.verdict && seen.isShown && seen.steps > 0, `${file}: ${JSON.stringify(seen)}`);
     assert.equal(seen.listed, seen.proof, "an illegal history lists its proof");
@@ -140,7 +143,7 @@ test("printed output is never selected in place of the failure", async () => {
     trace.texts.push("got a vote");
     verdict.chain = endsChain ? [printed] : [];
     const { tab } = await openTrace(trace);
-    assert.deepEqual(await tab.evaluate(() => [page.view.event, page.run.textOf(page.run.length - 1)]), [violation, "got a vote"]);
+    assert.deepEqual(await tab.evaluate(() => [page.selection.event, page.run.textOf(page.run.length - 1)]), [violation, "got a vote"]);
     await tab.context().close();
   }
 });
@@ -176,46 +179,39 @@ test("only a run with Raft servers has Raft's controls", async () => {
   }
 });
 
-test("an event's causal past and future follow the messages", async () => {
+test("an event's causal past and future follow the messages", () => {
   for (const file of files) {
-    const { tab } = await open(browser, file);
-    const problem = await tab.evaluate(() => {
-      const { run } = page;
-      // A slow, naive implementation for comparison: follow one step at a time from the first event.
-      const reaches = (from) => {
-        const reached = new Set([from]);
-        for (let event = from + 1; event < Math.min(run.length, 1500); event++) {
-          const isLater = [...reached].some((one) => run.node[one] === run.node[event]);
-          const brings = run.kind[event] === KIND.RECEIVED && reached.has(run.sending[event]);
-          if (isLater || brings) reached.add(event);
-        }
-        return reached;
-      };
-      const step = Math.max(Math.floor(run.length / 7), 1);
-      const some = Array.from({ length: 7 }, (_, number) => number * step).filter((event) => event < run.length && event < 1500);
-      for (const event of some) {
-        const cone = causalCone(run, event);
-        const future = reaches(event);
-        const last = Math.min(run.length, 1500);
-        for (let other = 0; other < last; other++) {
-          if (other > event && (cone[other] === 2) !== future.has(other)) return `future ${event} ${other}`;
-          if (other < event && (cone[other] === 1) !== (causalChain(run, other, event) !== null)) return `past ${event} ${other}`;
-        }
+    const run = new Run(embeddedTrace(file));
+    const last = Math.min(run.length, 1500);
+    // A slow, naive implementation for comparison: follow one step at a time from the first event.
+    const reaches = (from) => {
+      const reached = new Set([from]);
+      for (let event = from + 1; event < last; event++) {
+        const isLater = [...reached].some((one) => run.node[one] === run.node[event]);
+        const brings = run.kind[event] === KIND.RECEIVED && reached.has(run.sending[event]);
+        if (isLater || brings) reached.add(event);
       }
-      return "";
-    });
-    assert.equal(problem, "", file);
-    await tab.context().close();
+      return reached;
+    };
+    const step = Math.max(Math.floor(run.length / 7), 1);
+    for (const event of Array.from({ length: 7 }, (_, number) => number * step).filter((one) => one < last)) {
+      const cone = causalCone(run, event);
+      const future = reaches(event);
+      for (let other = 0; other < last; other++) {
+        if (other > event) assert.equal(cone[other] === 2, future.has(other), `${file}: future ${event} ${other}`);
+        if (other < event) assert.equal(cone[other] === 1, causalChain(run, other, event) !== null, `${file}: past ${event} ${other}`);
+      }
+    }
   }
 });
 
 test("two events are before, after or concurrent", async () => {
   const { tab } = await open(browser, named(LONG));
-  const relations = await tab.evaluate(() => {
+  const relations = await tab.evaluate((KIND) => {
     const { run, view } = page;
     const relation = (event, second) => {
-      Object.assign(view, { event, second, index: null });
-      view.relate();
+      page.dispatch({ type: "event", event });
+      page.dispatch({ type: "event", event: second, isSecond: true });
       return view.relation;
     };
     const arrival = run.ends.find((end) => run.kind[end] === KIND.RECEIVED);
@@ -223,7 +219,7 @@ test("two events are before, after or concurrent", async () => {
     // Server starts are causally independent.
     const starts = [...Array(run.length).keys()].filter((event) => run.kind[event] === KIND.STARTED);
     return [relation(sent, arrival), relation(arrival, sent), relation(starts[0], starts[1])];
-  });
+  }, KIND);
   assert.match(relations[0], /happened before the second.*through 1 messages/);
   assert.match(relations[1], /happened after/);
   assert.match(relations[2], /concurrent/);
@@ -233,12 +229,12 @@ test("two events are before, after or concurrent", async () => {
 test("following an index shows only the events of that entry", async () => {
   for (const part of ["S01", "K01-3a-same_request_twice"]) {
     const { tab } = await open(browser, named(part));
-    const index = await tab.evaluate(() => page.run.first.find((first, event) => first > 0 && page.run.kind[event] === KIND.APPLIED));
+    const index = await tab.evaluate((applied) => page.run.first.find((first, event) => first > 0 && page.run.kind[event] === applied), KIND.APPLIED);
     await tab.keyboard.press("i");
     await tab.fill("#index", String(index));
     await tab.keyboard.press("Enter");
     await settled(tab);
-    const life = await tab.evaluate((wanted) => {
+    const life = await tab.evaluate(({ wanted, KIND, WHAT }) => {
       const { run, view } = page;
       const kinds = [...view.marked].map((event) => run.kind[event]);
       const strangers = [...view.marked].filter((event) => {
@@ -248,8 +244,8 @@ test("following an index shows only the events of that entry", async () => {
         return !isAbout && !commits && ![KIND.CALLED, KIND.RETURNED].includes(run.kind[event]);
       });
       return { kinds: [...new Set(kinds)], strangers };
-    }, index);
-    assert.ok(life.kinds.includes(9), `${part}: entry ${index} is applied, ${JSON.stringify(life)}`);
+    }, { wanted: index, KIND, WHAT });
+    assert.ok(life.kinds.includes(KIND.APPLIED), `${part}: entry ${index} is applied, ${JSON.stringify(life)}`);
     assert.deepEqual(life.strangers, []);
     await tab.context().close();
   }
@@ -263,7 +259,7 @@ test("the failure of an illegal history shows its witness, with the servers bene
     const proof = run.file.operations.filter((one) => one.is_proof);
     const last = proof.at(-1);
     const client = run.node[last.called];
-    return { chosen: view.event === last.returned, above: lanes.lanes[client].top < lanes.lanes[1].top, marked: view.marked.has(last.called) || view.marked.has(last.returned), orders: run.file.orders.length };
+    return { chosen: page.selection.event === last.returned, above: lanes.lanes[client].top < lanes.lanes[1].top, marked: view.marked.has(last.called) || view.marked.has(last.returned), orders: run.file.orders.length };
   });
   assert.deepEqual({ ...seen, orders: seen.orders > 0 }, { chosen: true, above: true, marked: true, orders: true });
   await tab.context().close();
@@ -280,12 +276,27 @@ test("the cluster view shows the clients, the store, and the operations that can
   await tab.context().close();
 });
 
+test("a map shows the key that the selected event names, however long ago it was written", async () => {
+  const trace = readTrace("staff/released/order.trace");
+  const { tab } = await openTrace(trace);
+  const keys = await tab.evaluate(() => {
+    const [server] = page.state.servers;
+    const sessions = server.variables.find(({ name }) => name.endsWith("sessions"));
+    const [[own, value]] = sessions.elements;
+    const later = ["a", "b", "c", "d"].map((key, place) => [key, { ...value, write: value.write + place + 1 }]);
+    const row = page.inspector.row({ ...sessions, elements: new Map([[own, value], ...later]) }, [], 0, page.inspector.mentioned());
+    return [own, ...[...row.querySelectorAll(".value small")].map((key) => key.textContent.trim())];
+  });
+  assert.deepEqual(keys.slice(1), [keys[0], "c", "d"]);
+  await tab.context().close();
+});
+
 test("a history from a file shows operations, an order with its values, and the verdict", async () => {
   const { tab } = await open(browser, named("history"));
   const text = () => tab.evaluate(() => document.getElementById("details").textContent);
   assert.match(await tab.textContent("#verdict"), /NOT linearizable/);
   assert.match(await text(), /prove the history is not linearizable/);
-  await tab.evaluate(() => page.choose(page.run.file.operations[0].called));
+  await tab.evaluate(() => page.dispatch({ type: "event", event: page.run.file.operations[0].called }));
   await settled(tab);
   assert.match(await text(), /Position 2 of 3 in the longest partial linearization. The value was "b;" before and "b;a;" after/);
   await tab.context().close();
@@ -300,8 +311,8 @@ test("a failure in a migration opens on its shard's history, with room for every
       const messages = lanes.shapes.filter((shape) => shape.colour).map((shape) => run.sending[shape.event]);
       return {
         hasRoom: places.slice(1).every((x, place) => x - places[place] > 10),
-        isFollowed: view.shard === run.file.shard_story.shard,
-        isAlone: messages.length > 0 && messages.every((sent) => view.shardStory.messages.has(sent)),
+        isFollowed: page.selection.shard === run.file.shard_story.shard,
+        isAlone: messages.length > 0 && messages.every((sent) => run.shardStory.messages.has(sent)),
       };
     });
     const story = { hasRoom: true, isFollowed: true, isAlone: true };
@@ -321,7 +332,7 @@ test("a migration appears in the cards of both groups, even if they are scripted
   const [from, to] = await tab.locator(".group dl").allTextContents();
   assert.deepEqual([from, to], ["serving0123567frozen4", "awaiting4567downY0Y1Y2"]);
   await tab.click("#shard5Y");
-  assert.equal(await tab.evaluate(() => page.view.shard), 5);
+  assert.equal(await tab.evaluate(() => page.selection.shard), 5);
   await tab.context().close();
 });
 
@@ -348,7 +359,7 @@ test("a group expands into its servers, with their own names and log", async () 
 
 test("every shortcut works as documented", async () => {
   const { tab } = await open(browser, named(LONG));
-  const state = () => tab.evaluate(() => ({ event: page.view.event, from: page.view.from, to: page.view.to, focus: document.activeElement.id, help: document.getElementById("help").matches(":popover-open"), kind: page.run.kind[page.view.event], changes: page.run.changesOf(page.view.event).length }));
+  const state = () => tab.evaluate(() => ({ event: page.selection.event, from: page.view.from, to: page.view.to, focus: document.activeElement.id, help: document.getElementById("help").matches(":popover-open"), kind: page.run.kind[page.selection.event], changes: page.run.changesOf(page.selection.event).length }));
   const press = async (key) => {
     const old = await state();
     await tab.keyboard.press(key);
@@ -356,7 +367,7 @@ test("every shortcut works as documented", async () => {
     return [old, await state()];
   };
   const moves = { ArrowLeft: -1, ArrowRight: 1, "Shift+ArrowLeft": -1, "Shift+ArrowRight": 1, "Control+ArrowLeft": -1, "Control+ArrowRight": 1, p: -1, n: 1, c: -1, e: 1 };
-  await tab.evaluate(() => page.choose(page.run.ends[Math.floor(page.run.ends.length / 2)]));
+  await tab.evaluate(() => page.dispatch({ type: "event", event: page.run.ends[Math.floor(page.run.ends.length / 2)] }));
   for (const [key, direction] of Object.entries(moves)) {
     const [old, now] = await press(key);
     assert.equal(Math.sign(now.event - old.event), direction, key);
@@ -370,7 +381,7 @@ test("every shortcut works as documented", async () => {
     ["[", (old, now) => now.from < old.from],
     ["]", (old, now) => now.from > old.from],
     ["-", (old, now) => width(now) > width(old)],
-    ["0", (old, now) => width(now) > width(old)],
+    ["*", (old, now) => width(now) > width(old)],
   ];
   for (const [key, isRight] of zooms) assert.ok(isRight(...(await press(key))), key);
   const failure = await tab.evaluate(() => page.run.file.verdict.chain.at(-1));
@@ -400,7 +411,7 @@ test("the event list works with a keyboard and a screen reader", async () => {
   const heard = await tab.evaluate(() => {
     const list = document.getElementById("events");
     const row = document.getElementById(list.getAttribute("aria-activedescendant"));
-    return { selected: row.getAttribute("aria-selected"), event: row.id === `event${page.view.event}`, size: Number(row.getAttribute("aria-setsize")) === page.run.length };
+    return { selected: row.getAttribute("aria-selected"), event: row.id === `event${page.selection.event}`, size: Number(row.getAttribute("aria-setsize")) === page.run.length };
   });
   assert.deepEqual(heard, { selected: "true", event: true, size: true });
   await tab.context().close();
@@ -408,10 +419,10 @@ test("the event list works with a keyboard and a screen reader", async () => {
 
 test("the URL restores the view, with a question", async () => {
   const { tab } = await open(browser, named(LONG));
-  await tab.evaluate(() => page.choose(300));
+  await tab.evaluate(() => page.dispatch({ type: "event", event: 300 }));
   await tab.waitForFunction(() => location.hash.includes("e=300"));
   const hash = await tab.evaluate(() => location.hash);
-  const view = () => ({ event: page.view.event, from: Math.round(page.view.from / 10) });
+  const view = () => ({ event: page.selection.event, from: Math.round(page.view.from / 10) });
   const before = await tab.evaluate(view);
   const again = await open(browser, named(LONG), { hash: `${hash}&ask=Which+servers+may+vote+for+S1%3F` });
   assert.deepEqual(await again.tab.evaluate(view), before);
@@ -432,7 +443,7 @@ test("strings from a student's code are rendered as plain text", async () => {
   file.report = JSON.parse(JSON.stringify(file.report), (key, value) => (["text", "title", "what", "test"].includes(key) ? evil : value));
   file.steps.texts = file.steps.texts.map(() => evil);
   const { tab, noise } = await openTrace(file, { hash: "#view=diagram" });
-  await tab.evaluate(() => page.choose(5));
+  await tab.evaluate(() => page.dispatch({ type: "event", event: 5 }));
   await settled(tab);
   assert.deepEqual(noise, []);
   assert.equal(await tab.locator("img").count(), 0);

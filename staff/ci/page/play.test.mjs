@@ -1,7 +1,7 @@
 // Tests of scenarios in `cargo lab play`, driven only by mouse and keyboard.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { LAB, actions, assertAccessible, click, idle, leaders, load, log, nextLeader, noise, play, press, stepUntil, tab, verdict } from "./play_driver.mjs";
@@ -50,8 +50,9 @@ test("acting in the past starts a branch, and undo returns", async () => {
   await click(`Pause ${first}`);
   assert.deepEqual(await actions(), [`pause ${first}`]);
   assert.notEqual(await verdict(), original);
-  await click("Undo");
-  assert.deepEqual([await actions(), await verdict()], [[`crash ${first}`], original]);
+  assert.match(await tab.innerText("#problems"), /Later actions discarded: 1/);
+  await click("Restore them");
+  assert.deepEqual([await actions(), await verdict(), await tab.innerText("#problems")], [[`crash ${first}`], original, ""]);
   await click("Redo");
   assert.equal(await tab.locator(".server.paused .name").textContent(), first);
   await click(`Remove pause ${first}`);
@@ -124,11 +125,47 @@ test("the keyboard steps, acts and undoes, and keeps its focus", async () => {
   await open();
   await stepUntil(async () => (await leaders()).length, () => press("ArrowRight"));
   const [leader] = await leaders();
-  await press(leader[1], "s", "i", "h", "p", "p", "c", "z");
+  await press(leader[1], "Shift+S", "Shift+I", "Shift+H", "Shift+P", "Shift+P", "Shift+C", "z");
   assert.deepEqual(await actions(), [`submit ${leader} "a"`, `isolate ${leader}`, "heal", `pause ${leader}`, `resume ${leader}`]);
   await stepUntil(() => tab.locator(":focus[aria-label^=Cut]").count(), () => press("Tab"));
   await press("Enter", "Enter");
   assert.match((await actions()).slice(-2).join(), /^cut (S\d S\d),heal \1$/);
+});
+
+test("the key that goes to an event's cause crashes nothing", async () => {
+  await open();
+  await nextLeader();
+  await press("Shift+ArrowLeft");
+  const effect = await tab.evaluate("page.selection.event");
+  await press("c");
+  assert.deepEqual([await actions(), await tab.evaluate("page.selection.event")], [[], await tab.evaluate(`page.run.cause[${effect}]`)]);
+});
+
+test("Save waits for the action that is running", async () => {
+  await open();
+  /** @type {(value?: unknown) => void} */
+  let release = () => {};
+  const isSaving = new Promise((resolve) => (release = resolve));
+  await tab.route("**/run", (route) => isSaving.then(() => route.continue()));
+  const download = tab.waitForEvent("download");
+  for (const name of ["Crash S0", "Save"]) await tab.getByRole("button", { name, exact: true }).click();
+  release();
+  assert.match(readFileSync(await (await download).path(), "utf8"), /crash S0/);
+});
+
+test("seven servers are legible on a laptop, and no marker covers a command", async () => {
+  await play([...REFERENCE, "--servers", "7"]);
+  await tab.setViewportSize({ width: 1366, height: 768 });
+  await load('servers 7\nat 1s submit leader "mmmm"');
+  await tab.getByRole("slider").click();
+  const smallestLabel = () => tab.locator(".server text").evaluateAll((all) =>
+    Math.min(...all.map((one) => parseFloat(getComputedStyle(one).fontSize) * (/** @type {SVGTextElement} */ (one).getScreenCTM()?.a ?? 0))));
+  assert.ok((await smallestLabel()) >= 11, `${await smallestLabel()} pixels`);
+  const gaps = await tab.locator("td .match").evaluateAll((all) => all.map((mark) =>
+    (mark.parentElement?.querySelector(".entry span")?.getBoundingClientRect().top ?? NaN) - mark.getBoundingClientRect().bottom));
+  assert.ok(gaps.length === 6 && gaps.every((pixels) => pixels >= 0), String(gaps));
+  await tab.getByTitle("role", { exact: true }).click();
+  assert.ok((await smallestLabel()) >= 10, `${await smallestLabel()} pixels beside code`);
 });
 
 test("markup in a command stays text, also in a variable", async () => {
@@ -228,7 +265,7 @@ test("a reload keeps the actions, the moment, a draft and the undo history", asy
   await tab.getByLabel("Scenario text").fill("a draft");
   const state = () => Promise.all([actions(), verdict(), tab.innerText("#clock"), tab.inputValue("#text")]);
   const before = await state();
-  await tab.waitForFunction(() => location.hash.includes(`t=${Reflect.get(window, "page").player.time / 1000}`));
+  await tab.waitForFunction(() => location.hash.includes(`t=${Reflect.get(window, "page").time / 1000}`));
   await tab.reload();
   await idle();
   assert.deepEqual(await state(), before);

@@ -64,7 +64,7 @@ test("switching views keeps the moment and the selection", async () => {
   const before = await state();
   await click("Diagram");
   assert.deepEqual(await state(), before);
-  assert.ok(await tab.evaluate("page.diagram.lanes.from <= page.player.time && page.player.time <= page.diagram.lanes.to"));
+  assert.ok(await tab.evaluate("page.diagram.lanes.from <= page.time && page.time <= page.diagram.lanes.to"));
   await tab.click("#lanes", { position: { x: 200, y: 60 } });
   const moved = await Promise.all([tab.innerText("#clock"), tab.innerText("#nodes [aria-pressed=true]")]);
   assert.notEqual(moved[0], before[0]);

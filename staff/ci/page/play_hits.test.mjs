@@ -90,7 +90,7 @@ test("an inner loop that is empty on one pass and not on the next has two hits",
   const counts = await tab.evaluate(`[[2], undefined].map((resumed) => {
     const activation = { node: 1, thread: "", cause: null, at_us: 0, omitted: 0, steps: [[0, 0], [0, 0, 0, 0], [0, 0, 1, 0]], resumed };
     const steps = { activations: [activation], data: { frames: [[0, false, null, []]] } };
-    return new Hits(page.run, page.execution, steps).inSteps(new Set([0])).length;
+    return new page.run.hits.constructor({ ...page.run, steps }).inSteps(new Set([0])).length;
   })`);
   assert.deepEqual(counts, [2, 3], "an older trace's steps are not merged");
 });
@@ -138,8 +138,8 @@ test("keys go to the previous and the next hit, on any server or on this one", a
 test("a hit without values opens its line too", async () => {
   await play(STORM);
   await find("append_entries");
-  const location = await tab.evaluate("page.hitList.location");
-  await tab.evaluate("page.hitList.choose(page.hits.of(page.hitList.location).find(({ position }) => !position))");
+  const location = await tab.evaluate("page.run.hits.lineFor(page.selection.hitLine)");
+  await tab.evaluate(`page.dispatch({ type: "hit", hit: page.run.hits.of("${location}").find(({ position }) => !position) })`);
   assert.equal(await tab.innerText("#source .location"), location);
   assert.match(await tab.innerText("#hits [aria-current]"), /AppendEntries|heartbeat/);
   assert.match(await tab.innerText("#source"), /No values here/);

@@ -97,8 +97,9 @@ test("the logs have the selected server's last entry, and a scripted server's lo
   assert.equal(await row("S1").locator(".entry:not(.unknown, button)").count(), 0);
   assert.ok((await row("S1").locator(".unknown").count()) > 0);
   const first = await tab.evaluate(`{
-    const [own, ...others] = page.run.cluster.serversAt(page.player.moment);
-    page.logs.draw(page.player, [{ ...own, last: 1, applied: 0 }, ...others.map((one) => ({ ...one, last: 50 }))], { node: own.node, index: 0 });
+    const [own, ...others] = page.state.servers;
+    const servers = [{ ...own, last: 1, applied: 0 }, ...others.map((one) => ({ ...one, last: 50 }))];
+    page.logs.draw(page.run, { ...page.state, servers }, { node: own.node, index: 0 });
     page.logs.table.rows[0].cells[1].textContent;
   }`);
   assert.equal(first, "1", "the others' logs are longer");
