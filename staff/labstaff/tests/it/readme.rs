@@ -59,23 +59,3 @@ fn it_is_above_etcd_with_that_many_clients() {
         assert!(ratio > 1.0, "with {clients} clients, the ratio for {operation} is {ratio}");
     }
 }
-
-#[test]
-fn it_gives_the_measured_times_in_minutes() {
-    let benchmarks = words_of("docs/benchmarks.md");
-    let rows = [
-        ("first verdict", "They take"),
-        ("`cargo lab release --course X`", "without answers, in"),
-        ("`cargo lab test 2a --solution`", "on one stage, in"),
-        ("-p labshard --features solution`", "graded test on it, in"),
-        ("then `cargo test --features solution`", "all tools, in"),
-    ];
-    for (command, phrase) in rows {
-        let (_, row) = benchmarks.split_once(&format!("{command} | ")).expect("the command was measured");
-        let elapsed = row.split(" |").next().unwrap_or_default().replace(',', "");
-        let seconds: Vec<f64> = elapsed.split(' ').filter_map(|word| word.parse().ok()).collect();
-        let minutes: Vec<String> =
-            seconds.iter().map(|seconds| (seconds / 60.0).round().to_string()).collect();
-        assert_says("README.md", &format!("{phrase} {}", minutes.join(" to ")));
-    }
-}

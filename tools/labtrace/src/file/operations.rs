@@ -70,7 +70,8 @@ fn of_script(trace: &Trace) -> Vec<Operation> {
         {
             let reply = trace.reply(sent);
             let result = if reply.is_some() { &trace.events[sent].text } else { "no reply" };
-            operations[index].text = format!("{text} -> {result}");
+            operations[index].text =
+                if result == "Ok(())" { format!("{text} done") } else { format!("{text} -> {result}") };
             operations[index].returned = Some(place);
             if matches!(reply, None | Some(Reply::WrongLeader)) {
                 refused.insert(id, index);
