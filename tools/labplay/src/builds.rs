@@ -67,7 +67,7 @@ impl Builds {
     pub(crate) fn fixed(build: Build) -> Builds {
         let status = Status {
             version: 1,
-            subject: Some(Subject::Service),
+            subject: Some(Subject::Sharded),
             latest: Some(build.into()),
             ..Status::default()
         };
@@ -125,7 +125,7 @@ impl Builds {
     /// Like [`Runner::run`]. Returns `None` if the code that the scenario needs has never compiled.
     pub(crate) fn run(&self, kit: &Kit, scenario: &str) -> Option<Result<String, Error>> {
         let _running = self.running.read();
-        // Lab 3 joins the build when a scenario gains clients, and leaves it if it might be what fails to compile.
+        // A later lab joins the build when a scenario needs it, and leaves it if it might be what fails to compile.
         let (needed, status) = (Some(Subject::of(scenario)), self.status());
         if needed > status.subject || status.errors.is_some() {
             self.update(kit, needed).ok().filter(|()| needed <= self.status().subject)?;

@@ -59,6 +59,8 @@ struct Arguments {
     servers: u8,
     #[arg(long)]
     clients: Option<u8>,
+    #[arg(long)]
+    stage: Option<String>,
     #[arg(long, default_value_t = 1)]
     seed: u64,
     #[arg(long)]
@@ -125,11 +127,11 @@ fn site(kit: Kit, arguments: &Arguments) -> Result<Site, Error> {
     };
     let name = scenario.as_deref().and_then(Path::file_name).map(|name| name.display().to_string());
     let clients = arguments.clients.map(|count| format!("clients {count}\n")).unwrap_or_default();
+    let system =
+        arguments.stage.as_ref().map_or(format!("servers {servers}"), |stage| format!("stage {stage}"));
     let scenario = match scenario {
         Some(file) => Scenario::File(file.clone()),
-        None => Scenario::New(format!(
-            "raftlab scenario 1\nseed {seed}\nservers {servers}\n{clients}duration 10s\n"
-        )),
+        None => Scenario::New(format!("raftlab scenario 1\nseed {seed}\n{system}\n{clients}duration 10s\n")),
     };
     Ok(Site { kit, session: Session { kind, name, options: options.clone() }, scenario, builds })
 }

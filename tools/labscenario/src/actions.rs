@@ -1,4 +1,4 @@
-//! Performs a single action on a cluster.
+//! Performs a single action on a system.
 
 use std::ops::Range;
 use std::rc::Rc;
@@ -9,172 +9,192 @@ use labraft::{Command, ServerId};
 use labrpc::{InFlight, Interception, Leg, NodeId, World};
 
 use crate::events::Events;
-use crate::outcome::{ClockReading, Outcome, Skip};
-use crate::scenario::{Action, MessageId, Target};
+use crate::nodes::{Layout, Target};
+use crate::outcome::{Outcome, Skip};
+use crate::scenario::{Action, MessageId};
 use crate::stalls::{Stall, Stalls};
 use crate::system::System;
 use crate::timers;
 
-/// Performs the action of a step and adds its results to `outcome`, or returns the reason for skipping it.
-pub(crate) fn perform(
-    system: &mut dyn System,
-    events: &Events,
-    stalls: &Rc<Stalls>,
-    step: usize,
-    action: &Action<ServerId>,
-    outcome: &mut Outcome,
-) -> Result<(), Skip> {
-    let cluster = system.cluster();
-    let servers = cluster.len();
-    let name = |number| Target::numbered(number, servers);
-    match *action {
-        Action::Submit(server, _)
-        | Action::Crash(server)
-        | Action::Pause(server)
-        | Action::Resume(server)
-        | Action::Timeout(server)
-            if !cluster.is_up(server) =>
-        {
-            return Err(Skip::Down(server));
+/// A running system, and the means to inject faults into it. Nodes are numbered by `layout`.
+pub(crate) struct Injector {
+    pub(crate) world: World,
+    pub(crate) layout: Layout,
+    pub(crate) system: Box<dyn System>,
+    pub(crate) events: Rc<Events>,
+    pub(crate) stalls: Rc<Stalls>,
+}
+
+impl Injector {
+    /// Performs the action of a step and adds its results to `outcome`, or returns the reason for skipping it.
+    pub(crate) fn perform(
+        &mut self,
+        step: usize,
+        action: &Action<usize>,
+        outcome: &mut Outcome,
+    ) -> Result<(), Skip> {
+        self.check_possible(action)?;
+        let layout = self.layout;
+        let servers = 0..layout.servers;
+        let name = |number| layout.target(number);
+        match *action {
+            // If `start` stalls, the next command must be able to overtake it.
+            Action::Submit(server, ref command) if self.stalls.is_armed(server) => {
+                self.system.cluster(0).begin_start(server, &Command(command.as_bytes().into()));
+            }
+            Action::Submit(server, ref command) => {
+                outcome.accepted = self.system.cluster(0).start(server, &Command(command.as_bytes().into()));
+                // A server may accept the command, and crash at its save.
+                if outcome.accepted.is_none() && self.world.is_up(node_of(server)) {
+                    return Err(Skip::NotLeader(name(server)));
+                }
+            }
+            Action::Crash(node) | Action::Restart(node) if node >= layout.servers => {
+                self.system.act_on_caller(action);
+            }
+            Action::Pause(node) if node >= layout.servers => self.world.pause(node_of(node)),
+            Action::Resume(node) if node >= layout.servers => self.world.resume(node_of(node)),
+            Action::Invoke(..) | Action::Transact(..) | Action::Change(..) | Action::Recover(_) => {
+                self.system.act_on_caller(action);
+            }
+            Action::Crash(server) => self.crash(server),
+            Action::Restart(server) => {
+                self.crash(server);
+                self.on_server(server, |cluster, id| _ = cluster.start1(id));
+            }
+            Action::Pause(server) => self.on_server(server, |cluster, id| cluster.pause(id)),
+            Action::Resume(server) => self.on_server(server, |cluster, id| cluster.resume(id)),
+            Action::Isolate(one) => {
+                self.set_links(one..one + 1, servers, World::cut, &format!("{} is isolated", name(one)));
+            }
+            Action::Cut(one, other) => {
+                let note = format!("{} and {} are partitioned", name(one), name(other));
+                self.set_links(one..one + 1, other..other + 1, World::cut, &note);
+            }
+            Action::HealLink(one, other) => {
+                let note = format!("{} and {} are reconnected", name(one), name(other));
+                self.set_links(one..one + 1, other..other + 1, World::mend, &note);
+            }
+            Action::HealServer(one) => {
+                let note = format!("{} is reconnected", name(one));
+                self.set_links(one..one + 1, self.everyone(), World::mend, &note);
+            }
+            Action::HealAll => self.set_links(self.everyone(), servers, World::mend, "all partitions healed"),
+            Action::Drop(ref message) => self.intercept(message, Interception::Drop)?,
+            Action::Hold(ref message) => self.intercept(message, Interception::Hold)?,
+            Action::Duplicate(ref message) => self.intercept(message, Interception::Duplicate)?,
+            Action::Deliver(ref message) => self.intercept(message, Interception::Deliver)?,
+            Action::Intercept(_) => unreachable!("its trigger has named the message"),
+            Action::DeliverHeld => {
+                if self.world.release(|_| true) == 0 {
+                    return Err(Skip::NothingHeld);
+                }
+            }
+            Action::Timeout(server) => {
+                let events = self.events.clone();
+                let result = self.on_server(server, |cluster, id| {
+                    timers::time_out(cluster, &events, id, server, name(server))
+                });
+                outcome.clocks.push(timers::read_clock(&self.world, server));
+                result?;
+            }
+            Action::HoldTimers(only) | Action::ReleaseTimers(only) => {
+                let chosen = only.map_or(servers, |server| server..server + 1);
+                outcome.clocks =
+                    timers::set_held(&self.world, chosen, matches!(action, Action::HoldTimers(_)));
+            }
+            Action::Stall(server, ref unlock, span) => {
+                self.stalls.arm(Stall { step, server, unlock: unlock.clone(), span });
+                // Until it happens.
+                return Err(Skip::DidNotUnlock(name(server)));
+            }
+            Action::Finish => self.end_faults(outcome),
         }
-        Action::Submit(server, _) | Action::Pause(server) | Action::Timeout(server)
-            if cluster.control().is_paused(server) =>
-        {
-            return Err(Skip::Paused(server));
+        Ok(())
+    }
+
+    fn check_possible(&self, action: &Action<usize>) -> Result<(), Skip> {
+        let layout = self.layout;
+        let (node, must_run) = match *action {
+            Action::Cut(one, other) | Action::HealLink(one, other) if one == other => {
+                return Err(Skip::IsLeader(layout.target(one)));
+            }
+            Action::Submit(node, _) | Action::Pause(node) | Action::Timeout(node) => (Some(node), true),
+            Action::Crash(node) | Action::Resume(node) => (Some(node), false),
+            Action::Invoke(client, ..) | Action::Transact(client, _) => {
+                (layout.number(Target::Client(client)), false)
+            }
+            Action::Change(controller, _) | Action::Recover(controller) => {
+                (layout.number(Target::Controller(controller)), false)
+            }
+            _ => (None, false),
+        };
+        let Some(node) = node else { return Ok(()) };
+        let name = layout.target(node);
+        match self.world.is_paused(node_of(node)) {
+            _ if !self.world.is_up(node_of(node)) => Err(Skip::Down(name)),
+            true if must_run => Err(Skip::Paused(name)),
+            false if matches!(action, Action::Resume(_)) => Err(Skip::NotPaused(name)),
+            _ => Ok(()),
         }
-        Action::Resume(server) if !cluster.control().is_paused(server) => {
-            return Err(Skip::NotPaused(server));
+    }
+
+    fn on_server<T>(&mut self, server: usize, act: impl FnOnce(&mut Cluster, ServerId) -> T) -> T {
+        let (group, id) = self.layout.split(server);
+        act(&mut self.system.cluster(group), id)
+    }
+
+    fn crash(&mut self, server: usize) {
+        self.events.cancel_crashes(server);
+        self.on_server(server, |cluster, id| cluster.crash_with(id, InFlight::Delivered));
+    }
+
+    /// Restores the conditions of a graded test without faults, including its message delays.
+    fn end_faults(&mut self, outcome: &mut Outcome) {
+        let servers = 0..self.layout.servers;
+        self.events.disarm();
+        self.stalls.disarm();
+        outcome.clocks = timers::set_held(&self.world, servers.clone(), false);
+        self.set_links(self.everyone(), servers.clone(), World::mend, "all faults end");
+        for group in 0..self.layout.groups() {
+            self.system.cluster(group).recover();
         }
-        Action::Cut(one, other) | Action::HealLink(one, other) if one == other => {
-            return Err(Skip::IsLeader(one));
-        }
-        // If `start` stalls, the next command must be able to overtake it.
-        Action::Submit(server, ref command) if stalls.is_armed(server) => {
-            cluster.begin_start(server, &Command(command.as_bytes().into()));
-        }
-        Action::Submit(server, ref command) => {
-            outcome.accepted = cluster.start(server, &Command(command.as_bytes().into()));
-            // A server may accept the command, and crash at its save.
-            if outcome.accepted.is_none() && cluster.is_up(server) {
-                return Err(Skip::NotLeader(server));
+        for caller in self.everyone().skip(servers.len()).map(node_of) {
+            if self.world.is_paused(caller) {
+                self.world.resume(caller);
             }
         }
-        Action::Crash(server) => crash(cluster, events, server),
-        Action::Restart(server) => {
-            crash(cluster, events, server);
-            cluster.start1(server);
-        }
-        Action::Pause(server) => cluster.pause(server),
-        Action::Resume(server) => cluster.resume(server),
-        Action::Isolate(one) => {
-            set_links(cluster, one..one + 1, 0..servers, World::cut, &format!("{} is isolated", name(one)))
-        }
-        Action::Cut(one, other) => {
-            let note = format!("{} and {} are partitioned", name(one), name(other));
-            set_links(cluster, one..one + 1, other..other + 1, World::cut, &note);
-        }
-        Action::HealLink(one, other) => {
-            let note = format!("{} and {} are reconnected", name(one), name(other));
-            set_links(cluster, one..one + 1, other..other + 1, World::mend, &note);
-        }
-        Action::HealServer(one) => {
-            set_links(
-                cluster,
-                one..one + 1,
-                everyone(cluster),
-                World::mend,
-                &format!("{} is reconnected", name(one)),
-            );
-        }
-        Action::HealAll => {
-            set_links(cluster, everyone(cluster), 0..servers, World::mend, "all partitions healed")
-        }
-        Action::Drop(ref message) => intercept(cluster, events, message, Interception::Drop)?,
-        Action::Hold(ref message) => intercept(cluster, events, message, Interception::Hold)?,
-        Action::Duplicate(ref message) => intercept(cluster, events, message, Interception::Duplicate)?,
-        Action::Deliver(ref message) => intercept(cluster, events, message, Interception::Deliver)?,
-        Action::Timeout(server) => {
-            let result = timers::time_out(cluster, events, server);
-            outcome.clocks.push(timers::read_clock(cluster, server));
-            result?;
-        }
-        Action::HoldTimers(only) => outcome.clocks = timers::set_held(cluster, only, true),
-        Action::ReleaseTimers(only) => outcome.clocks = timers::set_held(cluster, only, false),
-        Action::Invoke(client, ref key, ref operation) => system.invoke(client, key, operation),
-        Action::Stall(server, ref unlock, span) => {
-            stalls.arm(Stall { step, server, unlock: unlock.clone(), span });
-            // Until it happens.
-            return Err(Skip::DidNotUnlock(server));
-        }
-        Action::Finish => outcome.clocks = end_faults(cluster, events, stalls),
     }
-    Ok(())
-}
 
-/// Calls `get_state` on every running server, which also checks and records the results. Returns the leader with the
-/// highest term.
-pub(crate) fn poll(cluster: &mut Cluster) -> Option<ServerId> {
-    let leaders = (0..cluster.len()).filter_map(|server| {
-        if cluster.control().is_paused(server) {
-            return None;
+    /// The numbers of all nodes but the tester's.
+    fn everyone(&self) -> Range<usize> {
+        0..self.world.names().len() - 1
+    }
+
+    /// Applies `set` to the links between two sets of nodes, in both directions.
+    fn set_links(
+        &mut self,
+        ones: Range<usize>,
+        others: Range<usize>,
+        set: fn(&World, NodeId, NodeId),
+        note: &str,
+    ) {
+        let all = self.everyone();
+        let joins = |one, other| ones.contains(&one) && others.contains(&other);
+        for from in all.clone() {
+            for to in all.clone().filter(|&to| to != from && (joins(from, to) || joins(to, from))) {
+                set(&self.world, node_of(from), node_of(to));
+            }
         }
-        let (term, is_leader) = cluster.get_state(server)?;
-        is_leader.then_some((term, server))
-    });
-    leaders.max().map(|(_, server)| server)
-}
-
-/// True if a server has links to a majority of running servers, counting itself.
-pub(crate) fn reaches_majority(cluster: &mut Cluster, server: ServerId) -> bool {
-    let reached = (0..cluster.len()).filter(|&peer| {
-        cluster.is_up(peer)
-            && !cluster.control().is_paused(peer)
-            && !cluster.world().is_cut(node_of(server), node_of(peer))
-    });
-    reached.count() > cluster.len() / 2
-}
-
-fn crash(cluster: &mut Cluster, events: &Events, server: ServerId) {
-    events.cancel_crashes(server);
-    cluster.crash_with(server, InFlight::Delivered);
-}
-
-/// Restores the conditions of a graded test without faults, including its message delays.
-fn end_faults(cluster: &mut Cluster, events: &Events, stalls: &Stalls) -> Vec<ClockReading> {
-    events.disarm();
-    stalls.disarm();
-    let clocks = timers::set_held(cluster, None, false);
-    set_links(cluster, everyone(cluster), 0..cluster.len(), World::mend, "all faults end");
-    cluster.recover();
-    clocks
-}
-
-/// The numbers of all servers and clients, which are all nodes but the tester's.
-fn everyone(cluster: &Cluster) -> Range<usize> {
-    0..cluster.world().names().len() - 1
-}
-
-/// Applies `set` to the links between two groups, in both directions.
-fn set_links(
-    cluster: &mut Cluster,
-    ones: Range<usize>,
-    others: Range<usize>,
-    set: fn(&World, NodeId, NodeId),
-    note: &str,
-) {
-    let all = everyone(cluster);
-    let joins = |one, other| ones.contains(&one) && others.contains(&other);
-    for from in all.clone() {
-        for to in all.clone().filter(|&to| to != from && (joins(from, to) || joins(to, from))) {
-            set(cluster.world(), node_of(from), node_of(to));
+        self.world.note_network(note);
+        for group in 0..self.layout.groups() {
+            self.system.cluster(group).control().note_change();
         }
     }
-    cluster.world().note_network(note);
-    cluster.control().note_change();
-}
 
-fn intercept(cluster: &Cluster, events: &Events, message: &MessageId, how: Interception) -> Result<(), Skip> {
-    let call = events.call_of(message).ok_or(Skip::NotSent)?;
-    let leg = if message.is_reply { Leg::Reply } else { Leg::Request };
-    cluster.world().intercept(call, leg, how).then_some(()).ok_or(Skip::NotInFlight)
+    fn intercept(&self, message: &MessageId, how: Interception) -> Result<(), Skip> {
+        let call = self.events.call_of(message).ok_or(Skip::NotSent)?;
+        let leg = if message.is_reply { Leg::Reply } else { Leg::Request };
+        self.world.intercept(call, leg, how).then_some(()).ok_or(Skip::NotInFlight)
+    }
 }

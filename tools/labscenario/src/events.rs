@@ -10,10 +10,14 @@ use harness_core::{node_of, server_of};
 use labraft::{AppendEntriesArgs, InstallSnapshotArgs, ServerId};
 use labrpc::channel::Sender;
 use labrpc::{Event, InFlight, Leg, Message, Moment, NodeId, Observer, Request, What, World};
+use labtrace::requests::message_name;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
+use crate::nodes::Layout;
+use crate::protocol::Protocol;
 use crate::scenario::{Action, MessageId, Point};
+use crate::sharding::ProtocolMessage;
 
 /// An event at which a further step could inject a fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +32,19 @@ pub enum Site {
     Unlocked(ServerId, String, u32),
     /// The same, in the traced function of this name.
     UnlockedIn(ServerId, String, u32, String),
+    /// A message of a migration or a commit was sent for the first time. Lab 4 has no other sites.
+    Protocol(ProtocolSite),
+}
+
+/// A message of a migration or a commit. Its times are the scenario's, which start after the first configuration.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProtocolSite {
+    pub(crate) message: ProtocolMessage,
+    /// The group that is called; `None` for the configuration store.
+    pub(crate) group: Option<usize>,
+    pub(crate) sent: Duration,
+    /// A trigger that waits from this time on gets this message.
+    pub(crate) armed: Duration,
 }
 
 /// The sites of a run, with their times. They outlive the run.
@@ -35,6 +52,8 @@ pub enum Site {
 pub(crate) struct Sites {
     pub(crate) found: Mutex<Vec<(Duration, Site)>>,
     pub(crate) wanted: Wanted,
+    /// The time of the run at which the scenario's clock starts.
+    pub(crate) start: Mutex<Duration>,
     is_closed: AtomicBool,
 }
 
@@ -63,45 +82,63 @@ impl Sites {
     }
 }
 
-/// An action that waits until `server` reaches `point`.
+/// What an action waits for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Awaited {
+    /// The server with this number reaches the point.
+    Server(usize, Point),
+    Message(ProtocolMessage),
+}
+
+/// An action that waits.
 pub(crate) struct Armed {
     /// The index of its step.
     pub(crate) step: usize,
-    pub(crate) server: ServerId,
-    pub(crate) point: Point,
-    pub(crate) action: Action<ServerId>,
+    pub(crate) awaited: Awaited,
+    pub(crate) action: Action<usize>,
 }
 
 impl Armed {
     /// True if the server crashes at the point itself. By the time the tester runs, it would have moved on.
-    fn crashes_at_point(&self) -> bool {
-        [Action::Crash(self.server), Action::Restart(self.server)].contains(&self.action)
+    pub(crate) fn crashes_at_point(&self) -> bool {
+        let Awaited::Server(server, _) = self.awaited else { return false };
+        [Action::Crash(server), Action::Restart(server)].contains(&self.action)
     }
 }
 
-/// A [`MessageId`] without its ordinal. Clients are numbered after the servers.
-type Series<'a> = (ServerId, ServerId, bool, &'a str);
+/// A [`MessageId`] without its ordinal, and with the numbers of its nodes.
+type Series<'a> = (usize, usize, bool, &'a str);
 
 /// The observer of a scenario's run.
 pub(crate) struct Events {
     world: World,
-    servers: usize,
+    layout: Layout,
     /// The call ID of each message, in the order in which they were sent.
     calls: RefCell<BTreeMap<Series<'static>, Vec<u64>>>,
     armed: RefCell<Vec<Armed>>,
     triggered: Sender<Armed>,
     sites: Arc<Sites>,
+    /// Only lab 4 has one.
+    pub(crate) protocol: RefCell<Option<Protocol>>,
 }
 
 impl Events {
-    pub(crate) fn new(world: World, servers: usize, triggered: Sender<Armed>, sites: Arc<Sites>) -> Events {
-        Events { world, servers, calls: RefCell::default(), armed: RefCell::default(), triggered, sites }
+    pub(crate) fn new(world: World, layout: Layout, triggered: Sender<Armed>, sites: Arc<Sites>) -> Events {
+        Events {
+            world,
+            layout,
+            calls: RefCell::default(),
+            armed: RefCell::default(),
+            triggered,
+            sites,
+            protocol: RefCell::default(),
+        }
     }
 
     /// The call ID of a message; `None` if it has not been sent.
     pub(crate) fn call_of(&self, message: &MessageId) -> Option<u64> {
         let calls: &BTreeMap<Series<'_>, _> = &self.calls.borrow();
-        let [from, to] = message.ends().map(|end| end.number(self.servers));
+        let [from, to] = [message.from, message.to].map(|end| self.layout.number(end));
         let series_of = |kind| calls.get(&(from?, to?, message.is_reply, kind));
         let mut in_any_case =
             calls.keys().map(|&(.., kind)| kind).filter(|kind| kind.eq_ignore_ascii_case(&message.kind));
@@ -126,16 +163,16 @@ impl Events {
 
     /// Sends `armed` to the `triggered` channel when its server next reaches the point.
     pub(crate) fn arm(&self, armed: Armed) {
-        if armed.point == Point::BeforeSave {
+        if let Awaited::Server(server, Point::BeforeSave) = armed.awaited {
             // No event precedes a save, so the crash itself is the trigger.
-            self.world.crash_at(node_of(armed.server), Moment::BeforeSave, 1, InFlight::Delivered);
+            self.world.crash_at(node_of(server), Moment::BeforeSave, 1, InFlight::Delivered);
         }
         self.armed.borrow_mut().push(armed);
     }
 
     /// Cancels the crashes before a server's next save, because it is about to crash for another reason.
     pub(crate) fn cancel_crashes(&self, server: ServerId) {
-        self.armed.borrow_mut().retain(|armed| (armed.server, armed.point) != (server, Point::BeforeSave));
+        self.armed.borrow_mut().retain(|armed| armed.awaited != Awaited::Server(server, Point::BeforeSave));
     }
 
     /// Cancels all actions that wait for a server.
@@ -147,16 +184,43 @@ impl Events {
         let (from, to) = (server_of(message.from.node), server_of(message.to));
         let is_reply = message.leg == Leg::Reply;
         let mut calls = self.calls.borrow_mut();
-        let series = calls.entry((from, to, is_reply, message.kind)).or_default();
+        let kind = message_name(message.kind);
+        let series = calls.entry((from, to, is_reply, kind)).or_default();
         series.push(message.call);
-        let is_clients = from.max(to) >= self.servers;
-        let [from, to] = [from, to].map(|end| end.checked_sub(self.servers).unwrap_or(end));
-        MessageId { from, to, kind: message.kind.into(), is_reply, ordinal: series.len(), is_clients }
+        let [from, to] = [from, to].map(|end| self.layout.target(end));
+        MessageId { from, to, kind: kind.into(), is_reply, ordinal: series.len() }
+    }
+
+    /// Notes a message of a migration or a commit, and triggers the actions that wait for it.
+    fn follow_protocol(&self, protocol: &mut Protocol, message: &Message<'_>, id: &MessageId, at: Duration) {
+        let Some(found) = protocol.recognize(message, at) else { return };
+        if found.is_new {
+            let start = *self.sites.start.lock();
+            let after = |previous: Duration| (previous - start).as_millis() as u64 + 1;
+            let armed = Duration::from_millis(found.previous.map_or(0, after));
+            let site = ProtocolSite { message: found.message, group: found.group, sent: at - start, armed };
+            self.sites.note(at, Site::Protocol(site));
+        }
+        let is_due =
+            |armed: &mut Armed| matches!(armed.awaited, Awaited::Message(one) if one.matches(found.message));
+        let due: Vec<Armed> = self.armed.borrow_mut().extract_if(.., is_due).collect();
+        for mut armed in due {
+            if let Action::Intercept(verb) = armed.action {
+                armed.action = verb.on(id.clone());
+            }
+            self.trigger(armed);
+        }
+    }
+
+    fn trigger(&self, armed: Armed) {
+        // An observer must not use a channel itself, because that is a scheduling point.
+        let triggered = self.triggered.clone();
+        self.world.spawn_on(NodeId::TESTER, "trigger", move || _ = triggered.send(armed));
     }
 
     /// Triggers the actions that wait for this point. A crash happens at `moment`, unless it already has.
     fn reach(&self, node: NodeId, point: Point, moment: Option<Moment>) {
-        let is_due = |armed: &mut Armed| (armed.server, armed.point) == (server_of(node), point);
+        let is_due = |armed: &mut Armed| armed.awaited == Awaited::Server(server_of(node), point);
         let due: Vec<Armed> = self.armed.borrow_mut().extract_if(.., is_due).collect();
         if let Some(moment) = moment
             && due.iter().any(Armed::crashes_at_point)
@@ -165,9 +229,7 @@ impl Events {
             self.world.crash_at(node, moment, 1, InFlight::Delivered);
         }
         for armed in due {
-            // An observer must not use a channel itself, because that is a scheduling point.
-            let triggered = self.triggered.clone();
-            self.world.spawn_on(NodeId::TESTER, "trigger", move || _ = triggered.send(armed));
+            self.trigger(armed);
         }
     }
 }
@@ -177,17 +239,21 @@ impl Observer for Events {
         match *event.what {
             What::Sent(message) => {
                 let id = self.identify(message);
-                if !self.world.is_cut(message.from.node, message.to) {
+                if let Some(protocol) = &mut *self.protocol.borrow_mut() {
+                    self.follow_protocol(protocol, message, &id, event.at);
+                } else if !self.world.is_cut(message.from.node, message.to) {
                     self.sites.note(event.at, Site::Sent(id));
                 }
                 self.reach(message.from.node, Point::AfterSend, Some(Moment::SentAny));
             }
             What::Saved { node, .. } => {
-                self.sites.note(event.at, Site::Saved(server_of(node)));
+                if !self.layout.is_sharded {
+                    self.sites.note(event.at, Site::Saved(server_of(node)));
+                }
                 self.reach(node, Point::AfterSave, Some(Moment::AfterSave));
             }
             What::Delivered(message)
-                if self.sites.wanted.for_stalls && server_of(message.to) < self.servers =>
+                if self.sites.wanted.for_stalls && server_of(message.to) < self.layout.servers =>
             {
                 self.sites.note(event.at, Site::Received(server_of(message.to)));
             }

@@ -5,13 +5,19 @@
 //! [`Search`] looks for a scenario that fails. Each module uses only those in the groups before it.
 
 // The format.
+mod nodes;
 mod parse;
 mod scenario;
+mod sharding;
+mod validate;
 
 // The parts of a run.
 mod actions;
 mod events;
 mod outcome;
+mod protocol;
+#[cfg(feature = "shard")]
+mod sharded_system;
 mod stalls;
 mod support;
 mod system;
@@ -23,10 +29,12 @@ mod runner;
 
 mod search;
 
-pub use self::events::Site;
+pub use self::events::{ProtocolSite, Site};
+pub use self::nodes::Target;
 pub use self::outcome::{ClockReading, Outcome, Skip};
 pub use self::parse::BYTES_MAX;
 pub use self::runner::{Execution, Runner};
-pub use self::scenario::{Action, MessageId, Operation, Point, Scenario, Step, Target, Trigger};
+pub use self::scenario::{Action, MessageId, Operation, Point, Scenario, Step, Trigger, Verb};
 pub use self::search::{Conclusion, Ending, Search, serve_search};
+pub use self::sharding::{ProtocolMessage, ShardStage, Sharding};
 pub use self::support::Support;

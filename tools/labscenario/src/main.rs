@@ -4,6 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::process::{self, Command, ExitCode};
+use std::time::Duration;
 
 use clap::{Parser, Subcommand};
 use labgrading::text::decode_lossily;
@@ -36,13 +37,15 @@ const NOT_RUN: u8 = 2;
 /// The exit code if a search ran out of time or could not continue, or if a retest is inconclusive.
 const UNDECIDED: u8 = 4;
 
-/// The error if lab 3 is needed, but was not built.
-const NO_CLIENTS: &str = "to use clients, save the scenario as a file and pass that to `cargo lab play`";
+/// The error if a scenario needs a lab that was not built.
+const NOT_BUILT: &str = "to use lab 3 or 4, save the scenario as a file and pass that to `cargo lab play`";
 
 const SOURCE_HASHES: &[&str] = &[
     labraft::SOURCE_HASH,
     #[cfg(feature = "kv")]
     labkv::SOURCE_HASH,
+    #[cfg(feature = "shard")]
+    labshard::SOURCE_HASH,
 ];
 
 /// Runs a scenario on your code. Use it through `cargo lab play`.
@@ -103,6 +106,8 @@ fn main() -> ExitCode {
         labraft::SOURCE_FILES,
         #[cfg(feature = "kv")]
         labkv::SOURCE_FILES,
+        #[cfg(feature = "shard")]
+        labshard::SOURCE_FILES,
     ]);
     let result = match mode {
         Mode::Run { name } => run(&name, mark_verdict),
@@ -129,12 +134,17 @@ fn main() -> ExitCode {
     })
 }
 
+fn is_built(scenario: &Scenario) -> bool {
+    (scenario.clients == 0 || cfg!(feature = "kv"))
+        && (scenario.sharding.is_none() || cfg!(feature = "shard"))
+}
+
 fn run(name: &str, mark_verdict: bool) -> Result<ExitCode, String> {
     let text = read(io::stdin()).map_err(|error| format!("cannot read the scenario: {error}"))?;
     match text.parse::<Scenario>() {
         Err(error) => print_json(json!({ "error": error })),
-        Ok(scenario) if scenario.clients > 0 && !cfg!(feature = "kv") => {
-            print_json(json!({ "error": { "line": 1, "message": NO_CLIENTS } }));
+        Ok(scenario) if !is_built(&scenario) => {
+            print_json(json!({ "error": { "line": 1, "message": NOT_BUILT } }));
         }
         Ok(scenario) => {
             let support = probe(name, mark_verdict)?;
@@ -155,8 +165,8 @@ fn check(
 ) -> Result<ExitCode, String> {
     let text = File::open(&file).and_then(read).map_err(|error| format!("cannot read {file}: {error}"))?;
     let scenario: Scenario = text.parse().map_err(|error| format!("{file}, {error}"))?;
-    if scenario.clients > 0 && !cfg!(feature = "kv") {
-        return Err(NO_CLIENTS.into());
+    if !is_built(&scenario) {
+        return Err(NOT_BUILT.into());
     }
     let runner = Runner::new(&file, &scenario, probe(&file, mark_verdict)?, Recording::Details);
     let is_fault = |step: &Step| {
@@ -167,6 +177,7 @@ fn check(
                 | Action::Hold(_)
                 | Action::Duplicate(_)
                 | Action::Deliver(_)
+                | Action::Intercept(_)
                 | Action::Crash(_)
                 | Action::Restart(_)
                 | Action::Isolate(_)
@@ -177,21 +188,23 @@ fn check(
         outcomes.iter().zip(&required).any(|(outcome, &is_required)| is_required && outcome.skip.is_some())
     };
     let is_inconclusive = misses_fault.clone();
-    let execution = execute(runner, move |Execution { hash, failure, outcomes, trace, .. }| {
+    let execution = execute(runner, move |Execution { hash, failure, outcomes, trace, start, .. }| {
         for (step, outcome) in scenario.steps.iter().zip(outcomes) {
             // After a failure, a step that was still waiting needs no warning.
             if let Err(reason) = &outcome.fired
                 && failure
                     .as_ref()
-                    .is_none_or(|failure| step.trigger.is_none() && micros(step.at) < failure.at_us)
+                    .is_none_or(|failure| step.trigger.is_none() && micros(*start + step.at) < failure.at_us)
             {
                 eprintln!("warning: skipped `{}` on line {}: {reason}", step.action.verb(), step.line);
             }
         }
         let replay = format!("  replay    cargo lab play {}{options}", quoted(Path::new(&file)));
         let finish = scenario.steps.iter().zip(outcomes).filter(|(step, _)| step.action == Action::Finish);
-        let end =
-            finish.filter_map(|(_, outcome)| outcome.fired.clone().ok()).min().unwrap_or(scenario.duration);
+        let end = finish
+            .filter_map(|(_, outcome)| outcome.fired.clone().ok())
+            .min()
+            .unwrap_or(*start + scenario.duration);
         let run = format!("{file}  seed {}  t={}s  hash {hash:016x}", scenario.seed, seconds(end));
         let count = format!("{} of {} actions skipped", skipped(outcomes), outcomes.len());
         let verdict = match failure {
@@ -341,8 +354,11 @@ struct Output<'a> {
 
 impl<'a> Output<'a> {
     fn new(scenario: &Scenario, supports: Support, execution: &'a Execution) -> Output<'a> {
-        let actions =
-            scenario.steps.iter().zip(&execution.outcomes).map(|(step, outcome)| action_json(step, outcome));
+        let actions = scenario
+            .steps
+            .iter()
+            .zip(&execution.outcomes)
+            .map(|(step, outcome)| action_json(step, outcome, execution.start));
         let mut clocks =
             Vec::from_iter(execution.outcomes.iter().flat_map(|outcome| &outcome.clocks).copied());
         clocks.sort_by_key(|reading| reading.at_us);
@@ -356,6 +372,8 @@ impl<'a> Output<'a> {
                 "latency_us": micros(scenario.latency),
                 "snapshots": scenario.snapshots,
                 "limit": scenario.limit,
+                "stage": scenario.sharding.as_ref().map(|sharding| sharding.stage.to_string()),
+                "start_us": micros(execution.start),
             }),
             hash: format!("{:016x}", execution.hash),
             failure,
@@ -368,7 +386,7 @@ impl<'a> Output<'a> {
     }
 }
 
-fn action_json(step: &Step, outcome: &Outcome) -> Value {
+fn action_json(step: &Step, outcome: &Outcome, start: Duration) -> Value {
     let (command, message) = match &step.action {
         Action::Submit(_, command) => (Some(command), None),
         Action::Invoke(.., operation) => (operation.value(), None),
@@ -385,7 +403,7 @@ fn action_json(step: &Step, outcome: &Outcome) -> Value {
         "command": command,
         "key": if let Action::Invoke(_, key, _) = &step.action { Some(key) } else { None },
         "message": message,
-        "due_us": micros(step.at),
+        "due_us": micros(start + step.at),
         "at_us": outcome.fired.as_ref().ok().copied().map(micros),
         "skipped": outcome.fired.as_ref().err(),
         "skip": json!(outcome.skip)["reason"],

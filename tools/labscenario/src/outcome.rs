@@ -8,6 +8,8 @@ use labraft::{EntryId, ServerId};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
+use crate::nodes::Target;
+
 /// Shared, because the tester does not return from a run that fails.
 pub(crate) type Outcomes = Arc<Mutex<Vec<Outcome>>>;
 
@@ -24,7 +26,7 @@ pub struct Outcome {
     pub source: Option<String>,
     /// Why it was skipped, for programs.
     pub skip: Option<Skip>,
-    /// The server that `leader` meant, if the step uses that word.
+    /// The number of the server that `leader` meant, if the step uses that word.
     pub leader: Option<ServerId>,
     /// The entry that `start` returned for its command.
     pub accepted: Option<EntryId>,
@@ -72,21 +74,23 @@ pub struct ClockReading {
 pub enum Skip {
     RunEnded,
     NoLeader,
-    Down(ServerId),
-    Paused(ServerId),
-    NotPaused(ServerId),
-    NotLeader(ServerId),
-    IsLeader(ServerId),
+    Down(Target),
+    Paused(Target),
+    NotPaused(Target),
+    NotLeader(Target),
+    IsLeader(Target),
     NotSent,
     NotInFlight,
-    DidNotSave(ServerId),
-    DidNotSend(ServerId),
-    NoElection(ServerId),
+    NothingHeld,
+    NoSuchMessage,
+    DidNotSave(Target),
+    DidNotSend(Target),
+    NoElection(Target),
     #[serde(rename = "needs_2b")]
     NeedsCommands,
     #[serde(rename = "needs_2c")]
     NeedsPersistence,
-    DidNotUnlock(ServerId),
+    DidNotUnlock(Target),
 }
 
 impl Display for Skip {
@@ -94,17 +98,19 @@ impl Display for Skip {
         match self {
             Skip::RunEnded => write!(f, "the run ended first"),
             Skip::NoLeader => write!(f, "there is no leader"),
-            Skip::Down(server) => write!(f, "S{server} is down"),
-            Skip::Paused(server) => write!(f, "S{server} is paused"),
-            Skip::NotPaused(server) => write!(f, "S{server} is not paused"),
-            Skip::NotLeader(server) => write!(f, "S{server} is not the leader"),
-            Skip::IsLeader(server) => write!(f, "S{server} is itself the leader"),
+            Skip::Down(server) => write!(f, "{server} is down"),
+            Skip::Paused(server) => write!(f, "{server} is paused"),
+            Skip::NotPaused(server) => write!(f, "{server} is not paused"),
+            Skip::NotLeader(server) => write!(f, "{server} is not the leader"),
+            Skip::IsLeader(server) => write!(f, "{server} is itself the leader"),
             Skip::NotSent => write!(f, "the message has not been sent"),
             Skip::NotInFlight => write!(f, "the message is no longer in flight"),
-            Skip::DidNotSave(server) => write!(f, "S{server} did not save"),
-            Skip::DidNotSend(server) => write!(f, "S{server} did not send"),
-            Skip::DidNotUnlock(server) => write!(f, "S{server} released no lock that was taken at that line"),
-            Skip::NoElection(server) => write!(f, "no timer made S{server} request votes"),
+            Skip::NothingHeld => write!(f, "no message is held"),
+            Skip::NoSuchMessage => write!(f, "no such message was sent"),
+            Skip::DidNotSave(server) => write!(f, "{server} did not save"),
+            Skip::DidNotSend(server) => write!(f, "{server} did not send"),
+            Skip::DidNotUnlock(server) => write!(f, "{server} released no lock that was taken at that line"),
+            Skip::NoElection(server) => write!(f, "no timer made {server} request votes"),
             Skip::NeedsCommands => write!(f, "commands need stage 2B"),
             Skip::NeedsPersistence => write!(f, "restarts need stage 2C"),
         }

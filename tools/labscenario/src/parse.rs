@@ -6,17 +6,21 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::time::Duration;
 
-use labraft::{AppendEntriesArgs, InstallSnapshotArgs, RequestVoteArgs, ServerId};
+use labraft::{AppendEntriesArgs, InstallSnapshotArgs, RequestVoteArgs};
 use labrpc::Request;
 use serde::Serialize;
 
+use crate::nodes::{GROUP_SIZE, GROUPS, Target, group_named};
 use crate::scenario::{
-    Action, FORMAT, MessageId, Operation, Point, Scenario, Step, Target, Trigger, Unlock, VERSION, file_name,
+    Action, FORMAT, MessageId, Operation, Point, Scenario, Step, Trigger, Unlock, VERSION, Verb, file_name,
 };
+use crate::sharding::{KINDS, ProtocolMessage, SHARDS, ShardStage, Sharding, even_owners};
+use crate::validate::check_step;
 
 /// The maximum size of a scenario file.
 pub const BYTES_MAX: usize = 64 * 1024;
 const STEPS_MAX: usize = 1_000;
+const OPERATIONS_MAX: usize = 8;
 const STRING_BYTES_MAX: usize = 100;
 const SERVERS: RangeInclusive<usize> = 1..=7;
 const CLIENTS: RangeInclusive<usize> = 0..=3;
@@ -26,7 +30,7 @@ const DURATION: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::
 const LATENCY: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_millis(50);
 
 const VERBS: &str = "submit, crash, restart, pause, resume, timeout, isolate, cut, heal, drop, hold, \
-                     release, duplicate, deliver, put, append, get, stall or finish";
+                     release, duplicate, deliver, put, append, get, transact, change, recover, stall or finish";
 
 /// Reports print the first, and the page prints the second.
 const ARROWS: [&str; 2] = ["->", "→"];
@@ -66,7 +70,9 @@ impl FromStr for Scenario {
         let (line, mut first) = lines.next().unwrap_or((1, Words("")));
         first.version().map_err(on(line))?;
 
-        let (mut scenario, mut settings) = (Scenario::default(), BTreeMap::new());
+        let mut scenario = Scenario::default();
+        let mut settings = BTreeMap::new();
+        let mut lab_4 = Lab4::default();
         for (line, mut words) in lines {
             match words.peek().to_ascii_lowercase() {
                 name if name == "at" => {}
@@ -75,60 +81,60 @@ impl FromStr for Scenario {
                 }
                 name => _ = settings.insert(name, line),
             }
-            words.statement(line, &mut scenario).map_err(on(line))?;
+            words.statement(line, &mut scenario, &mut lab_4).map_err(on(line))?;
         }
+        lab_4.apply(&mut scenario, &settings).map_err(|(name, why)| on(settings[name])(why))?;
         if scenario.clients > 0 && scenario.snapshots > 0 {
             return Err(on(settings["snapshots"])("with clients, use `limit` instead of `snapshots`".into()));
         }
-        if scenario.clients == 0 && scenario.limit.is_some() {
+        if scenario.clients == 0 && scenario.sharding.is_none() && scenario.limit.is_some() {
             return Err(on(settings["limit"])("without clients, use `snapshots` instead of `limit`".into()));
         }
-        // The number of servers may be set after the steps.
         for step in &scenario.steps {
-            check_targets(step, &scenario).map_err(on(step.line))?;
+            check_step(step, &scenario).map_err(on(step.line))?;
         }
         Ok(scenario)
     }
 }
 
-fn check_targets(step: &Step, &Scenario { servers, clients, .. }: &Scenario) -> Result<(), String> {
-    let mut targets = step.action.targets();
-    if let Some(Trigger::Server(server, point)) = step.trigger {
-        if point == Point::BeforeSave
-            && ![Action::Crash(server), Action::Restart(server)].contains(&step.action)
-        {
-            return Err(format!(
-                "only `crash {server}` or `restart {server}` can follow `before {server} saves`"
-            ));
+/// The settings of lab 4, which depend on one another.
+#[derive(Default)]
+struct Lab4 {
+    stage: Option<ShardStage>,
+    groups: Option<usize>,
+    owners: Option<String>,
+}
+
+impl Lab4 {
+    /// An error names the setting that is at fault.
+    fn apply(
+        self,
+        scenario: &mut Scenario,
+        settings: &BTreeMap<String, usize>,
+    ) -> Result<(), (&'static str, String)> {
+        let any_of = |names: [&'static str; 2]| names.into_iter().find(|&name| settings.contains_key(name));
+        let Some(stage) = self.stage else {
+            let stray = any_of(["groups", "shards"]);
+            return stray
+                .map_or(Ok(()), |name| Err((name, format!("`{name}` needs a line such as `stage 4b`"))));
+        };
+        if let Some(name) = any_of(["servers", "snapshots"]) {
+            return Err((name, format!("lab 4 has no `{name}`; it has `groups` and `limit`")));
         }
-        targets.push(server);
-    }
-    for target in targets {
-        return Err(match target {
-            Target::Server(server) if server >= servers => {
-                format!("there is no {target}; the last server is S{}", servers - 1)
-            }
-            Target::Client(_) if clients == 0 => {
-                format!("there is no {target}; add a line such as `clients 2`")
-            }
-            Target::Client(client) if client >= clients => {
-                format!("there is no {target}; the last client is C{}", clients - 1)
-            }
-            _ => continue,
-        });
-    }
-    match step.action {
-        Action::Submit(..) if clients > 0 => {
-            Err("with clients, use `put` or `append` instead of `submit`".into())
+        if stage < ShardStage::Controllers && scenario.limit.is_some() {
+            return Err(("limit", "snapshots need `stage 4C`".into()));
         }
-        Action::Cut(Target::Client(_), Target::Client(_))
-        | Action::HealLink(Target::Client(_), Target::Client(_)) => {
-            Err("there is no link between clients".into())
+        let groups = self.groups.unwrap_or(2);
+        let owners = self.owners.unwrap_or_else(|| even_owners(groups));
+        if let Some(letter) = GROUPS[groups..].iter().find(|&&letter| owners.contains(letter)) {
+            return Err(("shards", format!("there is no group {letter}; add the line `groups 3`")));
         }
-        Action::Cut(one, other) | Action::HealLink(one, other) if one == other => {
-            Err("a link connects two different servers".into())
+        scenario.servers = groups * GROUP_SIZE;
+        if !settings.contains_key("clients") {
+            scenario.clients = 2;
         }
-        _ => Ok(()),
+        scenario.sharding = Some(Sharding { stage, owners });
+        Ok(())
     }
 }
 
@@ -183,7 +189,7 @@ impl<'a> Words<'a> {
         self.end()
     }
 
-    fn statement(&mut self, line: usize, scenario: &mut Scenario) -> Result<(), String> {
+    fn statement(&mut self, line: usize, scenario: &mut Scenario, lab_4: &mut Lab4) -> Result<(), String> {
         let word = self.take();
         match word.to_ascii_lowercase().as_str() {
             "seed" => scenario.seed = self.number()?,
@@ -193,6 +199,16 @@ impl<'a> Words<'a> {
             "duration" => scenario.duration = within("duration", self.time()?, DURATION)?,
             "latency" => scenario.latency = within("latency", self.time()?, LATENCY)?,
             "snapshots" => scenario.snapshots = self.number()?,
+            "stage" => lab_4.stage = Some(self.expect("a stage from 4B to 4F", ShardStage::named)?),
+            "groups" => lab_4.groups = Some(within("groups", self.number()?, 2..=GROUPS.len())?),
+            "shards" => {
+                lab_4.owners =
+                    Some(self.expect("the owners of the 8 shards, such as `XXXXYYYY`", |word| {
+                        let owners = word.to_ascii_uppercase();
+                        (owners.len() == SHARDS && owners.chars().all(|one| GROUPS.contains(&one)))
+                            .then_some(owners)
+                    })?);
+            }
             "at" if scenario.steps.len() == STEPS_MAX => {
                 return Err(format!("a scenario can have at most {STEPS_MAX} actions"));
             }
@@ -202,7 +218,7 @@ impl<'a> Words<'a> {
             }
             _ => {
                 return Err(expected(
-                    "at, seed, servers, clients, duration, latency, snapshots or limit",
+                    "at, seed, servers, clients, duration, latency, snapshots, limit, stage, groups or shards",
                     word,
                 ));
             }
@@ -212,6 +228,10 @@ impl<'a> Words<'a> {
 
     fn trigger(&mut self) -> Result<Option<Trigger>, String> {
         if self.accept("before") {
+            if let Some(caller) = self.accept_caller() {
+                self.keyword("receives")?;
+                return self.protocol_message(caller, true).map(Some);
+            }
             let server = self.target()?;
             self.keyword("saves")?;
             return Ok(Some(Trigger::Server(server, Point::BeforeSave)));
@@ -225,6 +245,10 @@ impl<'a> Words<'a> {
             self.keyword("leadership")?;
             return Ok(Some(Trigger::Leadership(span)));
         }
+        if let Some(caller) = self.accept_caller() {
+            self.keyword("sends")?;
+            return self.protocol_message(caller, false).map(Some);
+        }
         let server = self.target()?;
         self.expect("`saves` or `sends`", |word| match word {
             "saves" => Some(Some(Trigger::Server(server, Point::AfterSave))),
@@ -233,27 +257,77 @@ impl<'a> Words<'a> {
         })
     }
 
+    fn accept_caller(&mut self) -> Option<Target> {
+        let caller = Target::named(&self.peek().to_ascii_lowercase()).filter(|node| node.is_caller())?;
+        self.take();
+        Some(caller)
+    }
+
+    fn protocol_message(&mut self, caller: Target, is_reply: bool) -> Result<Trigger, String> {
+        let kind = self.expect(&format!("one of {}", KINDS.join(", ")), |word| {
+            KINDS.iter().position(|kind| kind.eq_ignore_ascii_case(word))
+        })?;
+        if is_reply {
+            self.keyword("reply")?;
+        }
+        let mut shard = None;
+        if self.accept("for") {
+            self.keyword("shard")?;
+            shard = Some(within("shard", self.number()?, 0..=SHARDS - 1)?);
+        }
+        Ok(Trigger::Message(ProtocolMessage { caller, kind, is_reply, shard }))
+    }
+
+    fn transaction(&mut self) -> Result<Action, String> {
+        let client = self.client()?;
+        let mut operations = Vec::new();
+        while operations.is_empty() || !self.peek().is_empty() {
+            let word = self.take();
+            operations.push(match word.to_ascii_lowercase().as_str() {
+                "get" => (self.short("key")?, Operation::Get),
+                "append" => (self.short("key")?, Operation::AppendUnique),
+                "expect" => (self.short("key")?, Operation::Expect(self.short("value")?)),
+                _ => return Err(expected(r#"`get "k0"`, `append "k0"` or `expect "k0" "value"`"#, word)),
+            });
+        }
+        within("operations", operations.len(), 1..=OPERATIONS_MAX)?;
+        Ok(Action::Transact(client, operations))
+    }
+
+    fn change(&mut self) -> Result<Action, String> {
+        let controller = self.controller()?;
+        let mut among = Vec::new();
+        while among.is_empty() || !self.peek().is_empty() {
+            among.push(self.expect("a group, such as `X`", group_named)?);
+        }
+        Ok(Action::Change(controller, among))
+    }
+
     fn action(&mut self) -> Result<Action, String> {
         let word = self.take();
         Ok(match word.to_ascii_lowercase().as_str() {
             "submit" => Action::Submit(self.target()?, self.short("command")?),
             "put" => Action::Invoke(self.client()?, self.short("key")?, Operation::Put(self.short("value")?)),
-            "append" => {
-                Action::Invoke(self.client()?, self.short("key")?, Operation::Append(self.short("value")?))
-            }
+            "append" => match (self.client()?, self.short("key")?, self.peek()) {
+                (client, key, "") => Action::Invoke(client, key, Operation::AppendUnique),
+                (client, key, _) => Action::Invoke(client, key, Operation::Append(self.short("value")?)),
+            },
+            "transact" => self.transaction()?,
+            "change" => self.change()?,
+            "recover" => Action::Recover(self.controller()?),
             "get" => Action::Invoke(self.client()?, self.short("key")?, Operation::Get),
             "stall" => self.stall()?,
             "finish" => Action::Finish,
-            "crash" => Action::Crash(self.target()?),
-            "restart" => Action::Restart(self.target()?),
-            "pause" => Action::Pause(self.target()?),
-            "resume" => Action::Resume(self.target()?),
-            "isolate" => Action::Isolate(self.link_end()?),
-            "cut" => Action::Cut(self.link_end()?, self.link_end()?),
-            "heal" | "reconnect" => match (self.all_or(Self::link_end)?, self.peek()) {
+            "crash" => Action::Crash(self.node()?),
+            "restart" => Action::Restart(self.node()?),
+            "pause" => Action::Pause(self.node()?),
+            "resume" => Action::Resume(self.node()?),
+            "isolate" => Action::Isolate(self.node()?),
+            "cut" => Action::Cut(self.node()?, self.node()?),
+            "heal" | "reconnect" => match (self.all_or(Self::node)?, self.peek()) {
                 (None, _) => Action::HealAll,
                 (Some(server), "") => Action::HealServer(server),
-                (Some(server), _) => Action::HealLink(server, self.link_end()?),
+                (Some(server), _) => Action::HealLink(server, self.node()?),
             },
             "timeout" => Action::Timeout(self.target()?),
             "hold" if self.accept("timers") => Action::HoldTimers(self.all_or(Self::target)?),
@@ -261,6 +335,10 @@ impl<'a> Words<'a> {
                 self.keyword("timers")?;
                 Action::ReleaseTimers(self.all_or(Self::target)?)
             }
+            "drop" if self.accept("it") => Action::Intercept(Verb::Drop),
+            "hold" if self.accept("it") => Action::Intercept(Verb::Hold),
+            "duplicate" if self.accept("it") => Action::Intercept(Verb::Duplicate),
+            "deliver" if self.accept("held") => Action::DeliverHeld,
             "drop" => Action::Drop(self.message()?),
             "hold" => Action::Hold(self.message()?),
             "duplicate" => Action::Duplicate(self.message()?),
@@ -270,18 +348,22 @@ impl<'a> Words<'a> {
     }
 
     fn target(&mut self) -> Result<Target, String> {
-        self.expect("a server, such as `S0` or `leader`", |word| match word {
-            "leader" => Some(Target::Leader),
-            _ => server(word).map(Target::Server),
+        self.expect("a server, such as `S0` or `leader`", |word| {
+            Target::named(word).filter(|&node| !node.is_caller() && node != Target::ConfigStore)
         })
     }
 
     fn client(&mut self) -> Result<usize, String> {
-        self.expect("a client, such as `C0`", client)
+        self.expect("a client, such as `C0`", |word| word.strip_prefix('c')?.parse().ok())
     }
 
-    fn link_end(&mut self) -> Result<Target, String> {
-        if self.peek().starts_with(['c', 'C']) { self.client().map(Target::Client) } else { self.target() }
+    fn controller(&mut self) -> Result<usize, String> {
+        self.expect("a controller, such as `K0`", |word| word.strip_prefix('k')?.parse().ok())
+    }
+
+    /// A server, a client or a controller.
+    fn node(&mut self) -> Result<Target, String> {
+        self.accept_caller().map_or_else(|| self.target(), Ok)
     }
 
     fn all_or(&mut self, one: fn(&mut Self) -> Result<Target, String>) -> Result<Option<Target>, String> {
@@ -315,23 +397,23 @@ impl<'a> Words<'a> {
     }
 
     fn message(&mut self) -> Result<MessageId, String> {
-        let end = |word: &str| Some((server(word).or(client(word))?, word.starts_with('c')));
-        let (from, from_client) = self.expect("a link, such as `S0->S1`", end)?;
+        let end = |word: &str| Target::named(word).filter(|node| node.led_group().is_none());
+        let from = self.expect("a link, such as `S0->S1`", end)?;
         self.expect("`->`", |word| ARROWS.contains(&word).then_some(()))?;
-        let (to, to_client) = self.expect("a receiver, such as `S1`", end)?;
+        let to = self.expect("a receiver, such as `S1`", end)?;
         let kind = match self.peek() {
             "" => return Err(expected("a kind of message, such as `AppendEntries`", "")),
             word if word.starts_with('"') || word.starts_with(SMART_QUOTES) => self.string()?,
             _ => standard_spelling(self.take()).to_owned(),
         };
         let is_reply = self.accept("reply");
-        if (from_client && is_reply) || (to_client && !is_reply) {
+        if (from.is_caller() && is_reply) || (to.is_caller() && !is_reply) {
             return Err(
                 "a client sends only requests, and receives only replies, as in `S0->C0 Get reply 1`".into(),
             );
         }
         let ordinal = self.expect("the message's number, counting from 1", ordinal)?;
-        Ok(MessageId { from, to, kind: kind.into(), is_reply, ordinal, is_clients: from_client || to_client })
+        Ok(MessageId { from, to, kind: kind.into(), is_reply, ordinal })
     }
 
     fn short(&mut self, what: &str) -> Result<String, String> {
@@ -372,14 +454,6 @@ impl<'a> Words<'a> {
         };
         Ok(Duration::from_micros(micros.round() as u64))
     }
-}
-
-fn server(word: &str) -> Option<ServerId> {
-    word.strip_prefix('s')?.parse().ok()
-}
-
-fn client(word: &str) -> Option<usize> {
-    word.strip_prefix('c')?.parse().ok()
 }
 
 fn ordinal(word: &str) -> Option<usize> {
@@ -458,7 +532,27 @@ at 0s heal C0
 at 0s hold C1->S2 Get 1
 at 0s drop S0->C0 PutAppend reply 1
 "#;
-        for text in [text, service] {
+        let sharded = r#"raftlab scenario 1
+seed 1
+stage 4F
+groups 3
+shards XXXXYYYY
+clients 2
+duration 1s
+latency 1ms
+at 0s append C0 "k0"
+at 0s transact C1 get "k0" append "k7" expect "k1" ""
+at 0s change K1 X Z
+at 0s recover K0
+at 0s after K0 sends Freeze for shard 7 crash K0
+at 0s before C0 receives Prepare reply duplicate it
+at 0s deliver held
+at 0s restart C0
+at 0s cut K0 Y.leader
+at 0s drop Z2->K0 Install reply 1
+at 0s hold K0->config PutAppend 1
+"#;
+        for text in [text, service, sharded] {
             assert_eq!(text.parse::<Scenario>().unwrap().to_string(), text);
         }
     }
@@ -520,7 +614,24 @@ at 0s drop S0->C0 PutAppend reply 1
             ("clients 1\nat 1s drop C1->S0 Get 1", "line 3: there is no C1; the last client is C0"),
             ("clients 1\nat 1s drop S0->C0 Get 1", "line 3: a client sends only requests"),
             ("clients 1\nat 1s submit S0 \"x\"", "line 3: with clients, use `put`"),
-            ("clients 1\nat 1s crash C0", "line 3: expected a server"),
+            ("clients 1\nat 1s crash C0", "line 3: this needs lab 4"),
+            ("at 1s crash X0", "line 2: there is no X0; for lab 4, add"),
+            ("groups 3", "line 2: `groups` needs a line such as `stage 4b`"),
+            ("stage 4a", "line 2: expected a stage from 4B to 4F"),
+            ("stage 4b\nservers 5", "line 3: lab 4 has no `servers`"),
+            ("stage 4b\nlimit 100", "line 3: snapshots need `stage 4C`"),
+            ("stage 4b\nshards XY", "line 3: expected the owners of the 8 shards"),
+            ("stage 4b\nshards XXXXYYYZ", "line 3: there is no group Z"),
+            ("stage 4b\nat 1s change K0 Z", "line 3: there is no Z.leader; add the line `groups 3`"),
+            ("stage 4b\nat 1s crash leader", "line 3: there is no leader; in lab 4"),
+            ("stage 4b\nat 1s crash X3", "line 3: there is no X3; its group's last server is X2"),
+            ("stage 4b\nat 1s crash K0", "line 3: a crash of a controller needs `stage 4C`"),
+            ("stage 4d\nat 1s crash C0", "line 3: a crash of a client needs `stage 4E`"),
+            ("stage 4e\nat 1s change K0 X", "line 3: a controller beside transactions needs `stage 4F`"),
+            ("stage 4c\nat 1s transact C0 get \"k\"", "line 3: a transaction needs `stage 4D`"),
+            ("stage 4d\nat 1s put C0 \"k\" \"v\"", "line 3: from 4D on, the kit chooses the values"),
+            ("stage 4b\nat 1s drop it", "line 3: `it` needs a trigger"),
+            ("stage 4b\nat 1s after K0 sends Vote drop it", "line 3: expected one of Execute, Freeze"),
             ("clients 2\nat 1s cut C0 C1", "line 3: there is no link between clients"),
             ("at 1s stall S0 for 1s", "line 2: expected a line or a function that takes a lock"),
             ("at 1s stall S0 a.rs:1 for 3s", "line 2: `stall` must be between 1ms and 2s"),

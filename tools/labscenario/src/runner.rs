@@ -43,6 +43,8 @@ pub struct Execution {
     pub trace: Option<TraceFile>,
     /// The outcome of each of the scenario's steps.
     pub outcomes: Vec<Outcome>,
+    /// When the scenario's clock started: in lab 4, after the first configuration.
+    pub start: Duration,
     /// The messages and saves, with their times.
     pub sites: Vec<(Duration, Site)>,
 }
@@ -76,6 +78,7 @@ impl Runner {
                 Tester::start(context, &scenario, support, outcomes.clone(), sites.clone()).run(&scenario);
             }
         });
+        let run = if scenario.sharding.is_some() { run.with_groups() } else { run };
         Runner { run, twin: None, outcomes, sites }
     }
 
@@ -97,7 +100,7 @@ impl Runner {
 
     fn execution(&self, Finished { hash, failure, trace, .. }: Finished) -> Execution {
         let (outcomes, sites) = (self.outcomes.lock().clone(), mem::take(&mut *self.sites.found.lock()));
-        Execution { hash, failure, trace, outcomes, sites }
+        Execution { hash, failure, trace, outcomes, start: *self.sites.start.lock(), sites }
     }
 }
 

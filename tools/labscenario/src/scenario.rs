@@ -4,9 +4,11 @@ use std::borrow::Cow;
 use std::fmt::{self, Display, Formatter};
 use std::time::Duration;
 
-use labraft::ServerId;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+
+use crate::nodes::{GROUPS, Layout, Target};
+use crate::sharding::{ProtocolMessage, Sharding};
 
 /// The first line of a scenario, without the version.
 pub(crate) const FORMAT: &str = "raftlab scenario";
@@ -19,7 +21,7 @@ pub(crate) const VERSION: &str = "1";
 pub struct Scenario {
     /// Determines the servers' random numbers, and thus their election timeouts.
     pub seed: u64,
-    /// The number of servers.
+    /// The number of servers, in all groups together.
     pub servers: usize,
     /// The number of clients. If there are any, the servers run the key-value service.
     pub clients: usize,
@@ -31,6 +33,8 @@ pub struct Scenario {
     pub snapshots: usize,
     /// The log size in bytes at which the key-value service takes a snapshot.
     pub limit: Option<usize>,
+    /// The settings of lab 4, if the servers run it.
+    pub sharding: Option<Sharding>,
     /// The steps. They run by time, and in this order if their times are equal.
     pub steps: Vec<Step>,
 }
@@ -56,6 +60,8 @@ pub enum Trigger {
     /// The cluster has had a leader that can reach a majority for this long in total. Elections do not count, so the
     /// trigger suits any election timeout.
     Leadership(Duration),
+    /// The next such message is in flight.
+    Message(ProtocolMessage),
 }
 
 /// A point in a server's execution.
@@ -67,17 +73,6 @@ pub enum Point {
     AfterSave,
     /// It has sent a message.
     AfterSend,
-}
-
-/// A reference to a server or a client.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Target {
-    /// This server.
-    Server(ServerId),
-    /// The running leader with the highest term.
-    Leader,
-    /// This client.
-    Client(usize),
 }
 
 /// Something that a scenario does to its cluster. An `S` refers to a server, or to either end of a link.
@@ -111,6 +106,10 @@ pub enum Action<S = Target> {
     Duplicate(MessageId),
     /// Immediately delivers a message that is in flight or held.
     Deliver(MessageId),
+    /// Does one of those to the message that has triggered it.
+    Intercept(Verb),
+    /// Delivers all messages that are held.
+    DeliverHeld,
     /// Advances a server's clock until it starts an election.
     Timeout(S),
     /// Stops the clock of one server, or of all.
@@ -119,6 +118,12 @@ pub enum Action<S = Target> {
     ReleaseTimers(Option<S>),
     /// Makes a client run an operation on a key, after its earlier operations.
     Invoke(usize, String, Operation),
+    /// Likewise for a transaction, which has these keys and operations.
+    Transact(usize, Vec<(String, Operation)>),
+    /// Makes a controller rebalance the shards across these groups.
+    Change(usize, Vec<usize>),
+    /// Makes a controller finish the newest configuration.
+    Recover(usize),
     /// Stalls one of a server's threads for this long.
     Stall(S, Unlock, Duration),
     /// Ends all faults, checks that the cluster makes progress, and ends the run.
@@ -134,6 +139,29 @@ pub enum Operation {
     Put(String),
     /// Extends the value.
     Append(String),
+    /// Extends the value by one that the kit chooses.
+    AppendUnique,
+    /// In a transaction, requires this value.
+    Expect(String),
+}
+
+/// What can happen to a message in flight.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "`Action` describes each")]
+pub enum Verb {
+    Drop,
+    Hold,
+    Duplicate,
+}
+
+impl Verb {
+    pub(crate) fn on<S>(self, message: MessageId) -> Action<S> {
+        match self {
+            Verb::Drop => Action::Drop(message),
+            Verb::Hold => Action::Hold(message),
+            Verb::Duplicate => Action::Duplicate(message),
+        }
+    }
 }
 
 /// Identifies the release of a lock by the source line or the function that took it.
@@ -158,54 +186,61 @@ pub(crate) fn file_name(path: &str) -> &str {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct MessageId {
     /// The sender.
-    pub(crate) from: ServerId,
+    pub(crate) from: Target,
     /// The receiver.
-    pub(crate) to: ServerId,
+    pub(crate) to: Target,
     /// The kind of the request, such as `AppendEntries`.
     pub kind: Cow<'static, str>,
     /// True for a reply.
     pub(crate) is_reply: bool,
     /// Its position among the messages that agree in all other fields, counting from 1.
     pub(crate) ordinal: usize,
-    /// True if the caller is a client: `from` for a request, and `to` for a reply.
-    #[serde(default)]
-    pub(crate) is_clients: bool,
 }
 
 impl MessageId {
-    /// The sender and the receiver.
-    pub(crate) fn ends(&self) -> [Target; 2] {
-        let caller = if self.is_clients { Target::Client } else { Target::Server };
-        match self.is_reply {
-            false => [caller(self.from), Target::Server(self.to)],
-            true => [Target::Server(self.from), caller(self.to)],
-        }
-    }
-}
-
-impl Target {
-    /// Its number in a cluster of this size, whose clients follow the servers; `None` for the leader.
-    pub(crate) fn number(self, servers: usize) -> Option<usize> {
-        match self {
-            Target::Server(server) => Some(server),
-            Target::Client(client) => Some(servers + client),
-            Target::Leader => None,
-        }
-    }
-
-    /// The inverse of [`Target::number`].
-    pub(crate) fn numbered(number: usize, servers: usize) -> Target {
-        number.checked_sub(servers).map_or(Target::Server(number), Target::Client)
+    /// True unless it passes between servers.
+    pub(crate) fn is_clients(&self) -> bool {
+        self.from.is_caller() || self.to.is_caller()
     }
 }
 
 impl Operation {
-    /// The value that it writes.
+    /// The value that it names.
     pub fn value(&self) -> Option<&String> {
         match self {
-            Operation::Get => None,
-            Operation::Put(value) | Operation::Append(value) => Some(value),
+            Operation::Get | Operation::AppendUnique => None,
+            Operation::Put(value) | Operation::Append(value) | Operation::Expect(value) => Some(value),
         }
+    }
+
+    fn verb(&self) -> &'static str {
+        match self {
+            Operation::Get => "get",
+            Operation::Put(_) => "put",
+            Operation::Append(_) | Operation::AppendUnique => "append",
+            Operation::Expect(_) => "expect",
+        }
+    }
+
+    /// Its key and its value in quotes, each after a space.
+    fn operands(&self, key: &String) -> String {
+        let mut operands = String::new();
+        for text in [key].into_iter().chain(self.value()) {
+            operands += &format!(" {}", Value::from(text.as_str()));
+        }
+        operands
+    }
+
+    /// Such as `append("k", "v")`.
+    pub(crate) fn call(&self, key: &str) -> String {
+        let value = self.value().map_or_else(String::new, |value| format!(", {value:?}"));
+        format!("{}({key:?}{value})", self.verb())
+    }
+}
+
+impl Scenario {
+    pub(crate) fn layout(&self) -> Layout {
+        Layout { servers: self.servers, clients: self.clients, is_sharded: self.sharding.is_some() }
     }
 }
 
@@ -220,6 +255,7 @@ impl Default for Scenario {
             latency,
             snapshots: 0,
             limit: None,
+            sharding: None,
             steps: Vec::new(),
         }
     }
@@ -245,23 +281,24 @@ impl Action {
             Action::Isolate(_) => "isolate",
             Action::Cut(..) => "cut",
             Action::HealLink(..) | Action::HealServer(_) | Action::HealAll => "heal",
-            Action::Drop(_) => "drop",
-            Action::Hold(_) => "hold",
-            Action::Duplicate(_) => "duplicate",
-            Action::Deliver(_) => "deliver",
+            Action::Drop(_) | Action::Intercept(Verb::Drop) => "drop",
+            Action::Hold(_) | Action::Intercept(Verb::Hold) => "hold",
+            Action::Duplicate(_) | Action::Intercept(Verb::Duplicate) => "duplicate",
+            Action::Deliver(_) | Action::DeliverHeld => "deliver",
             Action::Timeout(_) => "timeout",
             Action::HoldTimers(_) => "hold timers",
             Action::ReleaseTimers(_) => "release timers",
-            Action::Invoke(.., Operation::Get) => "get",
-            Action::Invoke(.., Operation::Put(_)) => "put",
-            Action::Invoke(.., Operation::Append(_)) => "append",
+            Action::Invoke(.., operation) => operation.verb(),
+            Action::Transact(..) => "transact",
+            Action::Change(..) => "change",
+            Action::Recover(_) => "recover",
             Action::Stall(..) => "stall",
             Action::Finish => "finish",
         }
     }
 
     /// Replaces each target with the number that `find` returns for it.
-    pub(crate) fn resolve(&self, find: impl Fn(Target) -> Option<ServerId>) -> Option<Action<ServerId>> {
+    pub(crate) fn resolve(&self, find: impl Fn(Target) -> Option<usize>) -> Option<Action<usize>> {
         let find_any = |only: Option<Target>| only.map_or(Some(None), |server| find(server).map(Some));
         Some(match self.clone() {
             Action::Submit(server, command) => Action::Submit(find(server)?, command),
@@ -278,6 +315,11 @@ impl Action {
             Action::Hold(message) => Action::Hold(message),
             Action::Duplicate(message) => Action::Duplicate(message),
             Action::Deliver(message) => Action::Deliver(message),
+            Action::Intercept(verb) => Action::Intercept(verb),
+            Action::DeliverHeld => Action::DeliverHeld,
+            Action::Transact(client, operations) => Action::Transact(client, operations),
+            Action::Change(controller, among) => Action::Change(controller, among),
+            Action::Recover(controller) => Action::Recover(controller),
             Action::Timeout(server) => Action::Timeout(find(server)?),
             Action::HoldTimers(only) => Action::HoldTimers(find_any(only)?),
             Action::ReleaseTimers(only) => Action::ReleaseTimers(find_any(only)?),
@@ -287,7 +329,7 @@ impl Action {
         })
     }
 
-    /// The servers and clients that the action names, in order.
+    /// The nodes that the action names, in order.
     pub(crate) fn targets(&self) -> Vec<Target> {
         match self {
             Action::Submit(server, _)
@@ -301,21 +343,30 @@ impl Action {
             | Action::HealServer(server) => vec![*server],
             Action::HoldTimers(only) | Action::ReleaseTimers(only) => Vec::from_iter(*only),
             Action::Cut(one, other) | Action::HealLink(one, other) => vec![*one, *other],
-            Action::Invoke(client, ..) => vec![Target::Client(*client)],
-            Action::HealAll | Action::Finish => Vec::new(),
+            Action::Invoke(client, ..) | Action::Transact(client, _) => vec![Target::Client(*client)],
+            Action::Change(controller, _) | Action::Recover(controller) => {
+                vec![Target::Controller(*controller)]
+            }
+            Action::HealAll | Action::Finish | Action::Intercept(_) | Action::DeliverHeld => Vec::new(),
             Action::Drop(message)
             | Action::Hold(message)
             | Action::Duplicate(message)
-            | Action::Deliver(message) => message.ends().into(),
+            | Action::Deliver(message) => vec![message.from, message.to],
         }
     }
 }
 
 impl Display for Scenario {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Scenario { seed, servers, clients, duration, latency, snapshots, limit, steps } = self;
-        writeln!(f, "{FORMAT} {VERSION}\nseed {seed}\nservers {servers}")?;
-        if *clients > 0 {
+        let Scenario { seed, servers, clients, duration, latency, snapshots, limit, sharding, steps } = self;
+        writeln!(f, "{FORMAT} {VERSION}\nseed {seed}")?;
+        match sharding {
+            Some(Sharding { stage, owners }) => {
+                writeln!(f, "stage {stage}\ngroups {}\nshards {owners}", self.layout().groups())?;
+            }
+            None => writeln!(f, "servers {servers}")?,
+        }
+        if *clients > 0 || sharding.is_some() {
             writeln!(f, "clients {clients}")?;
         }
         writeln!(f, "duration {duration:?}\nlatency {latency:?}")?;
@@ -347,12 +398,22 @@ impl Display for Step {
             | Action::Deliver(message) => {
                 write!(f, " {message}")
             }
-            Action::Invoke(client, key, operation) => {
+            Action::Intercept(_) => f.write_str(" it"),
+            Action::DeliverHeld => f.write_str(" held"),
+            Action::Invoke(client, key, operation) => write!(f, " C{client}{}", operation.operands(key)),
+            Action::Transact(client, operations) => {
                 write!(f, " C{client}")?;
-                [key]
-                    .into_iter()
-                    .chain(operation.value())
-                    .try_for_each(|text| write!(f, " {}", Value::from(text.as_str())))
+                for (key, operation) in operations {
+                    write!(f, " {}{}", operation.verb(), operation.operands(key))?;
+                }
+                Ok(())
+            }
+            Action::Change(controller, among) => {
+                write!(f, " K{controller}")?;
+                for &group in among {
+                    write!(f, " {}", GROUPS[group])?;
+                }
+                Ok(())
             }
             Action::Stall(server, Unlock { file, line, function, ordinal }, span) => {
                 let line = function.clone().unwrap_or(line.to_string());
@@ -371,23 +432,14 @@ impl Display for Trigger {
             Trigger::Server(server, Point::AfterSave) => write!(f, "after {server} saves"),
             Trigger::Server(server, Point::AfterSend) => write!(f, "after {server} sends"),
             Trigger::Leadership(span) => write!(f, "after {}ms of leadership", span.as_micros() as f64 / 1e3),
-        }
-    }
-}
-
-impl Display for Target {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        match self {
-            Target::Server(server) => write!(f, "S{server}"),
-            Target::Leader => f.write_str("leader"),
-            Target::Client(client) => write!(f, "C{client}"),
+            Trigger::Message(message) => message.fmt(f),
         }
     }
 }
 
 impl Display for MessageId {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let (MessageId { kind, is_reply, ordinal, .. }, [from, to]) = (self, self.ends());
+        let MessageId { from, to, kind, is_reply, ordinal } = self;
         let is_word = !kind.is_empty() && kind.chars().all(char::is_alphanumeric);
         let kind = if is_word { kind.to_string() } else { Value::from(&**kind).to_string() };
         write!(f, "{from}->{to} {kind} {}{ordinal}", if *is_reply { "reply " } else { "" })

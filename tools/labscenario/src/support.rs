@@ -11,9 +11,9 @@ use labrpc::{Config, Event, Observer, What};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use crate::actions::poll;
 use crate::outcome::Skip;
 use crate::scenario::{Action, Scenario};
+use crate::system::poll;
 
 const ELECTED_WITHIN: Duration = Duration::from_secs(5);
 const APPLIED_WITHIN: Duration = Duration::from_millis(500);
@@ -61,7 +61,7 @@ impl Support {
     /// The checks that apply to the code in this scenario.
     pub(crate) fn scope(self, scenario: &Scenario) -> Scope {
         match self {
-            _ if scenario.clients > 0 => Scope::Service,
+            _ if scenario.clients > 0 || scenario.sharding.is_some() => Scope::Service,
             Support { submit: false, .. } => Scope::Elections,
             Support { restart: false, .. } => Scope::Logs,
             _ if scenario.snapshots == 0 => Scope::Disk,

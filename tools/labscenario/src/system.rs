@@ -1,16 +1,21 @@
-//! The system that a scenario runs: Raft alone, or the key-value service with its clients.
+//! The system that a scenario runs: Raft alone, the key-value service with its clients, or the sharded store.
 
+use std::ops::DerefMut;
 use std::rc::Rc;
 
+use harness_core::{Context, SystemUnderTest};
 use harness_raft::{Cluster, Monitor};
+use labraft::ServerId;
 
-use crate::scenario::{Operation, Scenario};
+use crate::events::Events;
+use crate::scenario::{Action, Scenario};
 
 pub(crate) trait System {
-    fn cluster(&mut self) -> &mut Cluster;
+    /// The servers of a group. Before lab 4, there is only one.
+    fn cluster(&mut self, group: usize) -> Box<dyn DerefMut<Target = Cluster> + '_>;
 
-    /// Queues a client's operation.
-    fn invoke(&mut self, _client: usize, _key: &str, _operation: &Operation) {}
+    /// Queues a call of a client or a controller, or crashes or restarts one.
+    fn act_on_caller(&mut self, _action: &Action<usize>) {}
 
     /// Checks the results that clients have received so far.
     fn check_so_far(&mut self) {}
@@ -19,11 +24,18 @@ pub(crate) trait System {
     fn check_progress(&mut self);
 
     /// Runs the checks that end a run.
-    fn check_at_end(&self) {}
+    fn check_at_end(&mut self) {}
 }
 
 /// Starts the servers and the clients.
-pub(crate) fn start(monitor: Rc<Monitor>, scenario: &Scenario) -> Box<dyn System> {
+pub(crate) fn start(context: &Context, scenario: &Scenario, events: Rc<Events>) -> Box<dyn System> {
+    #[cfg(feature = "shard")]
+    if let Some(sharding) = &scenario.sharding {
+        return Box::new(crate::sharded_system::Sharded::start(context, scenario, sharding, events));
+    }
+    assert!(scenario.sharding.is_none(), "a scenario with a stage needs the feature `shard`");
+    let monitor = Monitor::install(context).for_safety();
+    monitor.observe_after(events);
     #[cfg(feature = "kv")]
     if scenario.clients > 0 {
         return Box::new(service::Service::start(monitor, scenario));
@@ -34,11 +46,24 @@ pub(crate) fn start(monitor: Rc<Monitor>, scenario: &Scenario) -> Box<dyn System
     Box::new(Raft(cluster))
 }
 
+/// Calls `get_state` on every running server, which also checks and records the results. Returns the leader with the
+/// highest term.
+pub(crate) fn poll(cluster: &mut Cluster) -> Option<ServerId> {
+    let leaders = (0..cluster.len()).filter_map(|server| {
+        if cluster.control().is_paused(server) {
+            return None;
+        }
+        let (term, is_leader) = cluster.get_state(server)?;
+        is_leader.then_some((term, server))
+    });
+    leaders.max().map(|(_, server)| server)
+}
+
 struct Raft(Cluster);
 
 impl System for Raft {
-    fn cluster(&mut self) -> &mut Cluster {
-        &mut self.0
+    fn cluster(&mut self, _: usize) -> Box<dyn DerefMut<Target = Cluster> + '_> {
+        Box::new(&mut self.0)
     }
 
     fn check_progress(&mut self) {
@@ -57,7 +82,8 @@ mod service {
     use harness_kv::{Invocation, KvCluster};
     use labcheck::KvInput;
 
-    use super::{Cluster, Monitor, Operation, Rc, Scenario, System};
+    use super::{Action, Cluster, DerefMut, Monitor, Rc, Scenario, System};
+    use crate::scenario::Operation;
 
     pub(super) struct Service {
         kv: KvCluster,
@@ -74,17 +100,18 @@ mod service {
     }
 
     impl System for Service {
-        fn cluster(&mut self) -> &mut Cluster {
-            &mut self.kv.servers
+        fn cluster(&mut self, _: usize) -> Box<dyn DerefMut<Target = Cluster> + '_> {
+            Box::new(&mut self.kv.servers)
         }
 
-        fn invoke(&mut self, client: usize, key: &str, operation: &Operation) {
-            let input = match operation.clone() {
-                Operation::Get => KvInput::Get,
+        fn act_on_caller(&mut self, action: &Action<usize>) {
+            let Action::Invoke(client, key, operation) = action.clone() else { return };
+            let input = match operation {
                 Operation::Put(value) => KvInput::Put(value),
                 Operation::Append(value) => KvInput::Append(value),
+                _ => KvInput::Get,
             };
-            self.kv.enqueue(Invocation { client, key: key.into(), input, expected: None });
+            self.kv.enqueue(Invocation { client, key, input, expected: None });
         }
 
         fn check_so_far(&mut self) {
@@ -97,7 +124,7 @@ mod service {
             self.kv.check_progress();
         }
 
-        fn check_at_end(&self) {
+        fn check_at_end(&mut self) {
             self.kv.check_results();
         }
     }

@@ -9,37 +9,35 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use harness_core::{Context, node_of};
-use harness_raft::Monitor;
-use labraft::ServerId;
 use labrpc::World;
 use labrpc::channel::{self, Receiver};
 
-use crate::actions::{perform, poll, reaches_majority};
-use crate::events::{Armed, Events, Sites};
+use crate::actions::Injector;
+use crate::events::{Armed, Awaited, Events, Sites};
+use crate::nodes::{Layout, Target};
 use crate::outcome::{Outcomes, Skip};
-use crate::scenario::{Action, Point, Scenario, Step, Target, Trigger};
+use crate::scenario::{Action, Point, Scenario, Step, Trigger};
 use crate::stalls::Stalls;
 use crate::support::Support;
-use crate::system::{self, System};
+use crate::system::{self, poll};
 
 /// The interval between calls to `get_state`. They reveal changes that no message does, and detect a server that hangs.
 const POLL: Duration = Duration::from_millis(50);
 
 pub(crate) struct Tester {
     world: World,
-    system: Box<dyn System>,
+    layout: Layout,
+    injector: Injector,
     support: Support,
-    events: Rc<Events>,
     triggered: Receiver<Armed>,
     outcomes: Outcomes,
     next_poll: Duration,
-    stalls: Rc<Stalls>,
     sites: Arc<Sites>,
     /// True once `finish` has fired.
     is_finished: bool,
-    /// The leader at the last poll, if it could reach a majority.
-    leader: Option<ServerId>,
-    /// The total time with such a leader.
+    /// The groups' leaders at the last poll, if each could reach a majority.
+    leaders: Option<Vec<usize>>,
+    /// The total time with such leaders.
     leadership: Duration,
     /// The actions that wait until `leadership` reaches a value, with the indexes of their steps.
     waiting: Vec<(Duration, usize, Action)>,
@@ -55,26 +53,31 @@ impl Tester {
     ) -> Tester {
         context.world().enable_interception();
         let (sender, triggered) = channel::unbounded();
-        let events = Rc::new(Events::new(context.world().clone(), scenario.servers, sender, sites.clone()));
+        let world = context.world().clone();
+        let layout = scenario.layout();
+        let events = Rc::new(Events::new(world.clone(), layout, sender, sites.clone()));
         if sites.wanted.for_stalls
             || scenario.steps.iter().any(|step| matches!(step.action, Action::Stall(..)))
         {
             context.world().follow_functions();
         }
-        let monitor = Monitor::install_for_safety(context);
-        monitor.observe_after(events.clone());
+        let system = system::start(context, scenario, events.clone());
+        let stalls = Stalls::new(context, outcomes.clone(), sites.clone());
+        if layout.is_sharded {
+            // A whole second is easy to subtract from the times in a trace.
+            *sites.start.lock() = Duration::from_secs(world.now().as_secs() + 1);
+        }
         Tester {
-            world: context.world().clone(),
-            system: system::start(monitor, scenario),
-            stalls: Stalls::new(context, outcomes.clone(), sites.clone()),
+            injector: Injector { world: world.clone(), layout, system, events, stalls },
+            world,
+            layout,
             support,
-            events,
             triggered,
             outcomes,
             next_poll: Duration::ZERO,
             sites,
             is_finished: false,
-            leader: None,
+            leaders: None,
             leadership: Duration::ZERO,
             waiting: Vec::new(),
         }
@@ -84,19 +87,20 @@ impl Tester {
         let mut steps: Vec<(usize, &Step)> = scenario.steps.iter().enumerate().collect();
         steps.retain(|(_, step)| step.at < scenario.duration);
         steps.sort_by_key(|(_, step)| step.at);
+        let start = *self.sites.start.lock();
         for (index, step) in steps {
-            self.advance_to(step.at);
+            self.advance_to(start + step.at);
             self.begin(index, step.trigger, &step.action);
         }
-        self.advance_to(scenario.duration);
+        self.advance_to(start + scenario.duration);
         // A cluster that has lost its leader for good must not escape the check.
         if let Some(&(_, index, _)) = self.waiting.iter().find(|(.., action)| *action == Action::Finish) {
             self.begin(index, None, &Action::Finish);
         }
         if self.is_finished {
-            self.system.check_progress();
+            self.injector.system.check_progress();
         }
-        self.system.check_at_end();
+        self.injector.system.check_at_end();
     }
 
     /// Polls the servers and fires triggered actions until `end`.
@@ -104,7 +108,7 @@ impl Tester {
         while self.world.now() < end && !self.is_finished {
             let now = self.world.now();
             if self.next_poll <= now {
-                self.system.check_so_far();
+                self.injector.system.check_so_far();
                 self.track_leadership();
                 while self.next_poll <= self.world.now() {
                     self.next_poll += POLL;
@@ -117,9 +121,10 @@ impl Tester {
 
     /// Polls the servers, and fires the actions that have waited for enough leadership.
     fn track_leadership(&mut self) {
-        let leader =
-            poll(self.system.cluster()).filter(|&leader| reaches_majority(self.system.cluster(), leader));
-        if mem::replace(&mut self.leader, leader) == leader && leader.is_some() {
+        let polled = self.poll_leaders();
+        let leaders: Option<Vec<usize>> =
+            polled.into_iter().map(|leader| leader.filter(|&leader| self.reaches_majority(leader))).collect();
+        if mem::replace(&mut self.leaders, leaders) == self.leaders && self.leaders.is_some() {
             self.leadership += POLL;
         }
         if self.leadership >= self.sites.wanted.until {
@@ -131,68 +136,88 @@ impl Tester {
         }
     }
 
+    /// The number of each group's leader.
+    fn poll_leaders(&mut self) -> Vec<Option<usize>> {
+        let mut leaders = Vec::new();
+        for group in 0..self.layout.groups() {
+            let leader = poll(&mut self.injector.system.cluster(group));
+            leaders.push(leader.map(|id| group * self.layout.group_size() + id));
+        }
+        if let Some(protocol) = &mut *self.injector.events.protocol.borrow_mut() {
+            protocol.leaders.clone_from(&leaders);
+        }
+        leaders
+    }
+
+    /// True if a server has links to a majority of its group that is running, counting itself.
+    fn reaches_majority(&self, server: usize) -> bool {
+        let size = self.layout.group_size();
+        let first = server - server % size;
+        let reached = (first..first + size).map(node_of).filter(|&peer| {
+            self.world.is_up(peer) && !self.world.is_paused(peer) && !self.world.is_cut(node_of(server), peer)
+        });
+        reached.count() > size / 2
+    }
+
     /// Fires, arms or skips a step that is due.
     fn begin(&mut self, index: usize, trigger: Option<Trigger>, action: &Action) {
-        let point = match trigger {
-            _ if self.is_finished => return,
-            None => None,
-            Some(Trigger::Server(server, point)) => Some((server, point)),
-            Some(Trigger::Leadership(span)) => {
-                return self.waiting.push((self.leadership + span, index, action.clone()));
-            }
-        };
-        if let Err(reason) = self.fire_or_arm(index, point, action) {
+        if self.is_finished {
+            return;
+        }
+        if let Some(Trigger::Leadership(span)) = trigger {
+            self.waiting.push((self.leadership + span, index, action.clone()));
+        } else if let Err(reason) = self.fire_or_arm(index, trigger, action) {
             self.note(index, Err(reason));
         }
     }
 
-    fn fire_or_arm(
-        &mut self,
-        index: usize,
-        point: Option<(Target, Point)>,
-        action: &Action,
-    ) -> Result<(), Skip> {
+    fn fire_or_arm(&mut self, index: usize, trigger: Option<Trigger>, action: &Action) -> Result<(), Skip> {
         self.support.check(action)?;
-        let leader = match (action, point) {
+        let leaders = match (action, trigger) {
             // Polling would add unlocks, which the search could not have counted.
-            (Action::Stall(Target::Server(_), ..), None) => None,
+            (Action::Stall(Target::Server(_), ..), None) => Vec::new(),
             _ => self.settle(),
         };
-        let servers = self.system.cluster().len();
-        let find = |target: Target| target.number(servers).or(leader);
+        let layout = self.layout;
+        let leader = |target: Target| *leaders.get(target.led_group()?)?;
+        let find = |target: Target| layout.number(target).or(leader(target));
         let resolved = action.resolve(find).ok_or(Skip::NoLeader)?;
         let named = action.targets().into_iter().filter_map(find);
         self.outcomes.lock()[index].nodes = named.clone().map(|number| node_of(number).0).collect();
-        self.outcomes.lock()[index].servers = named.filter(|&number| number < servers).collect();
-        if action.targets().contains(&Target::Leader) || matches!(point, Some((Target::Leader, _))) {
-            self.outcomes.lock()[index].leader = leader;
-        }
-        match point {
-            None => self.fire(index, &resolved),
-            Some(_) if self.is_finished => {}
-            Some((server, point)) => {
+        self.outcomes.lock()[index].servers = named.filter(|&number| number < layout.servers).collect();
+        let watched = if let Some(Trigger::Server(server, _)) = trigger { Some(server) } else { None };
+        self.outcomes.lock()[index].leader = action.targets().into_iter().chain(watched).find_map(leader);
+        let (awaited, until_then) = match trigger {
+            Some(_) if self.is_finished => return Ok(()),
+            Some(Trigger::Message(message)) => (Awaited::Message(message), Skip::NoSuchMessage),
+            Some(Trigger::Server(server, point)) => {
                 let server = find(server).ok_or(Skip::NoLeader)?;
                 let skip = if point == Point::AfterSend { Skip::DidNotSend } else { Skip::DidNotSave };
-                self.note(index, Err(skip(server)));
-                self.events.arm(Armed { step: index, server, point, action: resolved });
+                (Awaited::Server(server, point), skip(layout.target(server)))
             }
-        }
+            Some(Trigger::Leadership(_)) | None => {
+                self.fire(index, &resolved);
+                return Ok(());
+            }
+        };
+        self.note(index, Err(until_then));
+        self.injector.events.arm(Armed { step: index, awaited, action: resolved });
         Ok(())
     }
 
     /// Lets a step see the immediate effects of earlier ones, such as the messages that a command causes. Returns the
-    /// leader.
-    fn settle(&mut self) -> Option<ServerId> {
+    /// leaders.
+    fn settle(&mut self) -> Vec<Option<usize>> {
         self.world.wait_until_idle();
         while let Ok(armed) = self.triggered.try_recv() {
             self.fire_triggered(&armed);
             self.world.wait_until_idle();
         }
-        poll(self.system.cluster())
+        self.poll_leaders()
     }
 
     fn fire_triggered(&mut self, armed: &Armed) {
-        if armed.action == Action::Crash(armed.server) {
+        if armed.crashes_at_point() && matches!(armed.action, Action::Crash(_)) {
             // The server has already crashed, at the point itself.
             return self.note(armed.step, Ok(self.world.now()));
         }
@@ -200,13 +225,14 @@ impl Tester {
         self.fire(armed.step, &armed.action);
     }
 
-    fn fire(&mut self, index: usize, action: &Action<ServerId>) {
+    fn fire(&mut self, index: usize, action: &Action<usize>) {
         if self.is_finished {
             return self.note(index, Err(Skip::RunEnded));
         }
         if *action == Action::Finish {
-            let cluster = self.system.cluster();
-            if !self.support.restart && (0..cluster.len()).any(|server| !cluster.is_up(server)) {
+            if !self.support.restart
+                && (0..self.layout.servers).any(|server| !self.world.is_up(node_of(server)))
+            {
                 return self.note(index, Err(Skip::NeedsPersistence));
             }
             self.is_finished = true;
@@ -215,9 +241,7 @@ impl Tester {
         // Noted first, because the action may end the run.
         self.note(index, Ok(self.world.now()));
         let mut outcome = self.outcomes.lock()[index].clone();
-        if let Err(reason) =
-            perform(&mut *self.system, &self.events, &self.stalls, index, action, &mut outcome)
-        {
+        if let Err(reason) = self.injector.perform(index, action, &mut outcome) {
             outcome.set(Err(reason));
         }
         self.outcomes.lock()[index] = outcome;

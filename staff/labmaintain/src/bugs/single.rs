@@ -98,18 +98,20 @@ impl Source for InPlaceOfReference<'_> {
 
     fn build_runner(&self, catalog: &Catalog, kit: &Kit, subject: Subject) -> Result<Option<Runner>, Error> {
         let (overlay, options) = self.resolve(catalog, kit)?;
-        let changes =
-            |lab| overlay.files.iter().any(|(file, _)| file.starts_with(Path::new(REFERENCE).join(lab)));
-        if !changes("raft") && !changes("kv") {
-            return Err(Error::Usage(format!(
-                "scenarios run only labs 2 and 3, which{options} does not change"
-            )));
-        }
-        if !changes("raft") && subject == Subject::Raft {
-            return Err(Error::Usage(format!(
-                "{} changes only lab 3; use stage 3a or 3b, or a scenario with clients",
-                options.trim()
-            )));
+        let changes = |lab: &str| {
+            overlay.files.iter().any(|(file, _)| file.starts_with(Path::new(REFERENCE).join(lab)))
+        };
+        let labs = [
+            ("raft", Subject::Raft, ""),
+            ("kv", Subject::Service, "lab 3; use stage 3a or 3b, or a scenario with clients"),
+            ("shard", Subject::Sharded, "lab 4; use a stage from 4b on, or a scenario with such a stage"),
+        ];
+        match labs.into_iter().find(|&(folder, ..)| changes(folder)) {
+            None => return Err(Error::Usage(format!("scenarios run no code that{options} changes"))),
+            Some((_, needed, advice)) if subject < needed => {
+                return Err(Error::Usage(format!("{} changes only {advice}", options.trim())));
+            }
+            Some(_) => {}
         }
         let tree = WorkTree::of(kit, &[])?;
         tree.lay_over(&overlay)?;

@@ -85,8 +85,11 @@ fn play(catalog: &Catalog, kit: &Kit, arguments: &PlayArguments, source: &dyn So
         return commands::play(kit, arguments, None, None, &[]);
     }
     let kind = arguments.kind()?;
-    let runner =
-        if kind == RunKind::Scenario { source.build_runner(catalog, kit, Subject::Service)? } else { None };
+    let runner = if kind == RunKind::Scenario {
+        source.build_runner(catalog, kit, arguments.subject())?
+    } else {
+        None
+    };
     let root =
         if source.is_overlaid() && kind != RunKind::Trace { WorkTree::root(kit) } else { kit.root().into() };
     let build = |kit: &Kit, test: &Test| source.build_test(catalog, kit, test);

@@ -170,7 +170,8 @@ impl History {
         value_of(client, self.values)
     }
 
-    pub(crate) fn note_key(&mut self, key: &str) {
+    /// Adds a key to those that are read at the end of the run.
+    pub fn note_key(&mut self, key: &str) {
         if !self.keys.iter().any(|known| known == key) {
             self.keys.push(key.into());
         }
@@ -224,7 +225,8 @@ impl History {
         self.open.iter().map(|(&id, (operation, begun))| (id, operation.clone(), *begun))
     }
 
-    pub(crate) fn n_returned(&self) -> usize {
+    /// The number of operations that have returned.
+    pub fn n_returned(&self) -> usize {
         self.returned.len()
     }
 

@@ -133,12 +133,8 @@ impl Monitor {
         monitor
     }
 
-    /// Like [`Monitor::install`], but without the checks on timing and costs, which assume a fair network.
-    pub fn install_for_safety(context: &Context) -> Rc<Monitor> {
-        Monitor::install(context).for_safety()
-    }
-
-    fn for_safety(self: Rc<Self>) -> Rc<Monitor> {
+    /// Drops the checks on timing and costs, which assume a fair network.
+    pub fn for_safety(self: Rc<Self>) -> Rc<Monitor> {
         self.checks_costs.set(false);
         {
             let checkers = &mut self.inner.borrow_mut().checkers;

@@ -182,6 +182,10 @@ impl ShardCluster {
 
     pub(super) fn begin_operation(&self, client: &Client, key: &str, input: KvInput<()>) -> Job<Duration> {
         let operation = self.history.borrow_mut().new_operation(client.number, key, input);
+        self.begin_invocation(client, operation)
+    }
+
+    pub(super) fn begin_invocation(&self, client: &Client, operation: Invocation) -> Job<Duration> {
         let client = client.clone();
         self.begin(client.node, &operation.call(), rule::CLIENT_FINDS_GROUP, move || {
             client.perform(&operation).1

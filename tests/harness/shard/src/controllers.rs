@@ -18,6 +18,7 @@ use crate::migrations::{MoveRequest, Step};
 use crate::{Job, LIST, ShardCluster};
 
 /// A controller, on its own node.
+#[derive(Clone)]
 pub struct Controller {
     /// Its node.
     pub node: NodeId,
@@ -29,7 +30,10 @@ impl ShardCluster {
     /// Starts a controller.
     pub fn new_controller(&self) -> Controller {
         let number = self.controllers.replace(self.controllers.get() + 1);
-        let node = self.world.add_node(&format!("K{number}"));
+        self.controller_on(self.world.add_node(&format!("K{number}")))
+    }
+
+    pub(super) fn controller_on(&self, node: NodeId) -> Controller {
         Controller { node, code: self.make(node, ControllerHandle::make) }
     }
 

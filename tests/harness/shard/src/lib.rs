@@ -35,6 +35,7 @@ mod clients;
 mod controllers;
 mod faults;
 mod progress;
+mod scenarios;
 mod transactions;
 mod workload;
 
@@ -47,7 +48,7 @@ use std::time::Duration;
 
 use harness_core::limits::ANSWER_WITHIN;
 use harness_core::rule::Rule;
-use harness_core::{Context, Nodes};
+use harness_core::{Context, Nodes, Observers};
 use harness_kv::{History, KV_SERVICE, Service, ServiceChecks};
 use harness_raft::{Cluster, Monitor};
 use labcheck::KvInput;
@@ -69,6 +70,7 @@ use self::lines_in_flight::LinesInFlight;
 pub use self::model::ShardWorkload;
 pub use self::races::{check_very_large_value, enumerate_races};
 pub use self::retries::{LONG_OUTAGE_MS, Retried};
+pub use self::scenarios::ScenarioStore;
 pub use self::script::{GroupScript, append_to, put_to};
 use self::step_commits::StepCommits;
 use self::step_stalls::StepStalls;
@@ -178,22 +180,32 @@ pub struct ShardCluster {
 impl ShardCluster {
     /// Runs a test: starts the store, calls `body`, reads every key once more, and checks the history.
     pub fn run(context: &Context, setup: Setup, body: fn(&mut ShardCluster)) {
-        let mut store = ShardCluster::new(context, setup, None);
+        let mut store = ShardCluster::new(context, setup, None, None);
         body(&mut store);
         store.conclude();
     }
 
-    fn new(context: &Context, setup: Setup, transactions: Option<Transactions>) -> ShardCluster {
+    /// A scenario supplies an observer. Its network need not be fair, so Raft's costs are then not checked.
+    fn new(
+        context: &Context,
+        setup: Setup,
+        transactions: Option<Transactions>,
+        scenario: Option<Rc<dyn Observer>>,
+    ) -> ShardCluster {
         let shard_service = if transactions.is_some() { TRANSACTION_SERVICE } else { SHARD_SERVICE };
         let (world, fakes) = (context.world().clone(), FakeServers::default());
         let nodes: BTreeMap<GroupId, Nodes> = setup.nodes().collect();
         let call_log = Rc::new(CallLog::new(context, nodes.clone(), fakes.clone(), transactions));
-        let monitor = |(_, nodes)| Monitor::new(&context.for_cluster(nodes));
+        let monitor = |(_, nodes)| {
+            let monitor = Monitor::new(&context.for_cluster(nodes));
+            if scenario.is_some() { monitor.for_safety() } else { monitor }
+        };
         let monitors: Vec<Rc<Monitor>> = setup.nodes().filter(|_| !setup.is_played).map(monitor).collect();
         let step_stalls = Rc::new(StepStalls::new(&world));
         let lines_in_flight = Rc::new(LinesInFlight::default());
         context.decode_requests(decoder::decode);
-        context.observe(Rc::new(Dispatcher {
+        let observers = Rc::new(Observers::default());
+        observers.add(Rc::new(Dispatcher {
             monitors: monitors.clone(),
             groups: setup.groups.into(),
             step_commits: StepCommits::default(),
@@ -201,6 +213,10 @@ impl ShardCluster {
             step_stalls: step_stalls.clone(),
             lines_in_flight: lines_in_flight.clone(),
         }));
+        if let Some(observer) = scenario {
+            observers.add(observer);
+        }
+        context.observe(observers);
         let (mut clusters, mut checks) = (BTreeMap::new(), BTreeMap::new());
         for (&group, monitor) in setup.groups.iter().zip(monitors) {
             let service = if group == LIST { KV_SERVICE } else { shard_service };
@@ -287,20 +303,29 @@ impl ShardCluster {
 
     fn conclude(mut self) {
         self.heal();
+        self.read_and_judge();
+    }
+
+    fn check_history(&self) {
         let illegal = if self.call_log.transactions.is_some() {
-            // An append returns only once no lock remains on its key. Reading the key earlier would prove less,
-            // because a transaction in doubt could still commit.
-            self.run_on_all_keys(KvInput::Append(()));
-            self.run_on_all_keys(KvInput::Get);
             self.call_log.judge_transactions()
         } else {
-            self.run_on_all_keys(KvInput::Get);
             let history = self.history.borrow();
             history.judge(|history, witness, end| self.call_log.explain(&self.checks, history, witness, end))
         };
         if let Some(violation) = illegal {
             self.call_log.context.end_run(violation);
         }
+    }
+
+    fn read_and_judge(&self) {
+        if self.call_log.transactions.is_some() {
+            // An append returns only once no lock remains on its key. Reading the key earlier would prove less,
+            // because a transaction in doubt could still commit.
+            self.run_on_all_keys(KvInput::Append(()));
+        }
+        self.run_on_all_keys(KvInput::Get);
+        self.check_history();
         for (group, checks) in self.checks.iter() {
             if !self.limits_vary && !self.switched_off.contains(group) && checks.has_long_log() {
                 checks.check_log_sizes();

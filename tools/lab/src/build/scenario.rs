@@ -16,19 +16,30 @@ const PACKAGE: &str = "labscenario";
 pub enum Subject {
     /// Lab 2 only, so lab 3 need not compile.
     Raft,
-    /// Labs 2 and 3. Such a binary runs any scenario.
+    /// Labs 2 and 3, so lab 4 need not compile.
     Service,
+    /// All labs. Such a binary runs any scenario.
+    Sharded,
 }
 
 impl Subject {
-    /// What this scenario needs. Only the binary can parse it, so this just looks for clients.
+    /// What this scenario needs. Only the binary can parse it, so this just looks for a stage and for clients.
     pub fn of(scenario: &str) -> Subject {
-        let has_clients = scenario.lines().any(|line| {
+        let of_line = |line: &str| {
             let mut words = line.split('#').next().unwrap_or_default().split_whitespace();
-            words.next().is_some_and(|word| word.eq_ignore_ascii_case("clients"))
-                && words.next().is_some_and(|count| count.parse::<usize>().is_ok_and(|count| count > 0))
-        });
-        if has_clients { Subject::Service } else { Subject::Raft }
+            match words.next().unwrap_or_default().to_ascii_lowercase().as_str() {
+                "stage" => Subject::Sharded,
+                "clients"
+                    if words
+                        .next()
+                        .is_some_and(|count| count.parse::<usize>().is_ok_and(|count| count > 0)) =>
+                {
+                    Subject::Service
+                }
+                _ => Subject::Raft,
+            }
+        };
+        scenario.split(['\r', '\n']).map(of_line).max().unwrap_or(Subject::Raft)
     }
 
     /// Like [`Subject::of`]. If the file cannot be read, the run reports that.
@@ -42,6 +53,7 @@ impl Subject {
         match self {
             Subject::Raft => "2",
             Subject::Service => "3",
+            Subject::Sharded => "4",
         }
     }
 }
@@ -77,7 +89,8 @@ fn compile(kit: &Kit, code: Code, subject: Subject, log: Option<&mut String>) ->
     let command = |features: &[String]| {
         let mut cargo = kit.cargo();
         cargo.args(["build", "--package", PACKAGE, "--bin", PACKAGE, format]).args(features);
-        cargo.args((subject == Subject::Raft).then_some("--no-default-features"));
+        cargo.args((subject < Subject::Sharded).then_some("--no-default-features"));
+        cargo.args((subject == Subject::Service).then_some("--features=kv"));
         cargo.args(code.feature.iter().flat_map(|feature| ["--features", feature]));
         cargo
     };
@@ -92,7 +105,8 @@ mod tests {
     use super::Subject;
 
     #[test]
-    fn only_a_scenario_with_clients_needs_lab_3() {
+    fn a_scenario_needs_only_the_labs_that_it_runs() {
+        assert_eq!(Subject::of("Stage 4b\rclients 2"), Subject::Sharded);
         assert_eq!(Subject::of("seed 1\r\n  Clients\t2# why\r\n"), Subject::Service);
         for text in ["", "clients 0", "# clients 2", "at 1s submit S0 \"clients 2\""] {
             assert_eq!(Subject::of(text), Subject::Raft, "{text}");

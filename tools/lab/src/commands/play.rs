@@ -25,6 +25,7 @@ Debug your cluster in a browser. Go back in time, inspect a server's variables, 
 that wrote it. While the page is open, the run is repeated whenever you save your code.
 
   cargo lab play                  a new scenario, with faults of your choice
+  cargo lab play --stage 4b       the same for lab 4
   cargo lab play 2a::re_election  the last failure of a test
   cargo lab play FILE             a scenario or a trace file
 
@@ -54,6 +55,10 @@ pub struct PlayArguments {
     /// The number of clients in a new scenario, up to 3. With clients, the servers run lab 3.
     #[arg(long, value_name = "N", conflicts_with = "run", value_parser = value_parser!(u8).range(0..=3))]
     clients: Option<u8>,
+    /// Run lab 4 in a new scenario, with the checks and the faults of this stage.
+    #[arg(long, conflicts_with_all = ["run", "servers"], ignore_case = true)]
+    #[arg(value_parser = ["4b", "4c", "4d", "4e", "4f"])]
+    stage: Option<String>,
     /// The seed. Default: that of the test's last failing run, or 1 for a new scenario.
     #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
     seed: Option<u64>,
@@ -69,6 +74,15 @@ pub struct PlayArguments {
 }
 
 impl PlayArguments {
+    /// The code to build for a scenario, if the page cannot rebuild it. On the page, any scenario can gain clients.
+    pub fn subject(&self) -> Subject {
+        match &self.run {
+            Some(file) => Subject::of_file(Path::new(file)).max(Subject::Service),
+            None if self.stage.is_some() => Subject::Sharded,
+            None => Subject::Service,
+        }
+    }
+
     /// The kind of the run.
     ///
     /// # Errors
@@ -134,6 +148,7 @@ pub fn play(
         Command::new(on_demand::build(kit, "labplay", None, "the web server", "building the web server")?);
     server.args(run);
     server.args(arguments.clients.map(|clients| format!("--clients={clients}")));
+    server.args(arguments.stage.as_ref().map(|stage| format!("--stage={stage}")));
     server.args(arguments.port.map(|port| format!("--port={port}")));
     server.args(arguments.no_open.then_some("--no-open"));
     if let Some(Runner { program, options, .. }) = &runner {

@@ -20,9 +20,12 @@ use crate::terminal::{self, interrupt};
 
 /// The text of `cargo lab search --help`.
 pub(super) const HELP: &str = "\
-Search for a short run that breaks your Raft or, in 3A and 3B, your key-value service. The search runs a small cluster \
+Search for a short run that breaks your code. In 2A to 2D, 3A and 3B, the search runs a small cluster \
 with up to two faults. A fault is a lost, late or duplicated message, an isolated server, a thread that stalls after \
 releasing a lock, or from 2C on, a crash. Each run then ends all faults, and checks that the cluster makes progress.
+
+In 4B to 4F, it runs two groups, with a migration or two conflicting transactions. The faults are at the messages of those \
+protocols: one is lost, late or duplicated, or its group restarts. From 4C on a controller can crash, and from 4E on a client.
 
 It stops at the first failure, and saves that run as a scenario for `cargo lab play`. It is not graded.
 
@@ -37,7 +40,7 @@ pub struct SearchArguments {
     /// The time budget.
     #[arg(long, value_name = "N", default_value_t = 60, value_parser = value_parser!(u32).range(1..))]
     seconds: u32,
-    /// The number of servers, up to 7.
+    /// The number of servers, up to 7. Lab 4's groups always have 3.
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = value_parser!(u8).range(1..=7))]
     servers: u8,
     /// Try the election timeouts of seeds 1 to N.
@@ -54,10 +57,10 @@ pub struct SearchArguments {
 impl SearchArguments {
     /// The code that the search runs.
     pub fn subject(&self) -> Subject {
-        if self.stage.as_ref().is_some_and(|stage| stage.starts_with('3')) {
-            Subject::Service
-        } else {
-            Subject::Raft
+        match self.stage.as_ref().and_then(|stage| stage.chars().next()) {
+            Some('4') => Subject::Sharded,
+            Some('3') => Subject::Service,
+            _ => Subject::Raft,
         }
     }
 }
@@ -70,6 +73,9 @@ impl SearchArguments {
 pub fn search(kit: &Kit, arguments: &SearchArguments, runner: Option<Runner>) -> Result<u8, Error> {
     let SearchArguments { stage, seconds, servers, seeds, jobs, out } = arguments;
     out.iter().try_for_each(|file| Output::Scenario.check(file.as_ref()))?;
+    if arguments.subject() == Subject::Sharded && *servers != 3 {
+        return Err(Error::Usage("each group of lab 4 has three servers; omit --servers".into()));
+    }
     let runner = or_students(kit, runner, arguments.subject())?;
     let mut command = runner.command("search");
     command.args(stage.as_deref().map(str::to_lowercase));

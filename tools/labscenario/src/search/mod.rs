@@ -8,6 +8,7 @@
 
 mod parallel;
 mod report;
+mod sharded;
 mod space;
 mod worker;
 mod workloads;
@@ -300,12 +301,15 @@ impl Explorer<'_> {
     fn not_found(&self, tallies: &[Tally], ending: Ending) -> Conclusion {
         let runs: usize = tallies.iter().map(|tally| tally.done).sum();
         let time = if ending == Ending::OutOfTime { " Time ran out; allow more with --seconds." } else { "" };
-        let skipped = passes(self.stage, self.search.servers).skip(tallies.len());
+        let skipped = passes(self.stage, self.search.servers).into_iter().skip(tallies.len());
         let skipped = String::from_iter(
             skipped.map(|pass| format!("all runs with {}\n            ", report::name_pass(pass))),
         );
-        let untested =
-            format!("  untested  {skipped}longer runs, more faults, stalls together with other faults");
+        let others = match self.stage.in_lab_4() {
+            Some(_) => "stalls, faults within a group",
+            None => "stalls together with other faults",
+        };
+        let untested = format!("  untested  {skipped}longer runs, more faults, {others}");
         Conclusion {
             report: format!("No violation in {runs} runs.{time}\n{}\n{untested}", self.coverage(tallies)),
             ending,
@@ -319,7 +323,11 @@ impl Explorer<'_> {
         format!(
             "  bounds    stage {}, {}, {}\n  runs      {}",
             self.stage,
-            count(self.search.servers, "server"),
+            if self.stage.in_lab_4().is_some() {
+                count(2, "group")
+            } else {
+                count(self.search.servers, "server")
+            },
             count(self.search.seeds as usize, "seed"),
             Vec::from_iter(runs).join("\n            ")
         )

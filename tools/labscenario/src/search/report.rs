@@ -5,9 +5,10 @@ use std::time::Duration;
 use labtrace::{Verdict, micros};
 
 use super::space::{Candidate, Kind, Pass};
-use super::workloads::Workload;
+use super::workloads::{ClusterWorkload, Workload};
+use crate::nodes::{GROUPS, Target};
 use crate::outcome::Outcome;
-use crate::scenario::{Action, MessageId, Point, Target, Trigger};
+use crate::scenario::{Action, MessageId, Point, Step, Trigger, Verb};
 
 /// A number of faults, in words.
 pub(super) const FAULTS: [&str; 3] = ["no faults", "one fault", "two faults"];
@@ -16,9 +17,10 @@ pub(super) const FAULTS: [&str; 3] = ["no faults", "one fault", "two faults"];
 pub(super) fn name_pass((workload, kinds): Pass) -> String {
     let faults = if kinds == [Kind::Stall] { "a stalled thread" } else { FAULTS[kinds.len()] };
     let event = match workload {
-        Workload::Steady => return faults.into(),
-        Workload::Failover => "failover",
-        Workload::PowerFailure => "a power failure",
+        Workload::Cluster(ClusterWorkload::Steady) => return faults.into(),
+        Workload::Cluster(ClusterWorkload::Failover) => "failover",
+        Workload::Cluster(ClusterWorkload::PowerFailure) => "a power failure",
+        Workload::Sharded(_, workload) => workload.name(),
     };
     if kinds.is_empty() { event.into() } else { format!("{event} and {faults}") }
 }
@@ -47,10 +49,18 @@ pub(super) fn describe(
             Action::Hold(message) => format!("Fault: {} is delayed.", name(message)),
             Action::Duplicate(message) => format!("Fault: {} is duplicated.", name(message)),
             Action::Deliver(message) => format!("The network releases {}.", name(message)),
-            Action::Invoke(client, key, operation) => {
-                let value = operation.value().map_or_else(String::new, |value| format!(", {value:?}"));
-                format!("C{client} is given {}({key:?}{value}).", step.action.verb())
+            Action::Invoke(client, key, operation) => format!("C{client} is given {}.", operation.call(key)),
+            Action::Transact(client, operations) => {
+                let calls: Vec<String> =
+                    operations.iter().map(|(key, operation)| operation.call(key)).collect();
+                format!("C{client} is given a transaction: {}.", calls.join(", "))
             }
+            Action::Change(controller, among) => {
+                let letters: Vec<String> = among.iter().map(|&group| GROUPS[group].to_string()).collect();
+                format!("K{controller} is given a change to the groups {{{}}}.", letters.join(", "))
+            }
+            Action::DeliverHeld => "The network releases the message that it holds.".into(),
+            _ if matches!(step.trigger, Some(Trigger::Message(_))) => at_protocol_message(step)?,
             Action::Stall(server, _, span) => format!(
                 "Fault: a thread of {server} stalls for {span:?} after it releases the lock taken at {}.",
                 outcome.source.as_ref()?
@@ -88,7 +98,27 @@ pub(super) fn describe(
     text + &format!("\n  checked   {}", failure.rule)
 }
 
+/// A group's restart is one sentence.
+fn at_protocol_message(step: &Step) -> Option<String> {
+    let Some(Trigger::Message(message)) = step.trigger else { return None };
+    let caller = message.caller;
+    let name = match message.is_reply {
+        true => format!("the {} to {caller}", message.name()),
+        false => format!("{caller}'s {}", message.name()),
+    };
+    Some(match step.action {
+        Action::Intercept(Verb::Drop) => format!("Fault: {name} is lost."),
+        Action::Intercept(Verb::Hold) => format!("Fault: {name} is delayed."),
+        Action::Intercept(Verb::Duplicate) => format!("Fault: {name} is duplicated."),
+        Action::Restart(Target::Member(group, 0)) => {
+            format!("Fault: after {name}, all servers of {} restart.", GROUPS[group])
+        }
+        Action::Restart(Target::Member(..)) => return None,
+        _ => format!("Fault: {caller} crashes and restarts while {name} is in flight."),
+    })
+}
+
 fn name(message: &MessageId) -> String {
-    let [from, to] = message.ends();
+    let MessageId { from, to, .. } = message;
     format!("{from}'s {}{} to {to}", message.kind, if message.is_reply { " reply" } else { "" })
 }

@@ -6,10 +6,13 @@ use std::time::Duration;
 
 use labraft::ServerId;
 
-use super::workloads::{MS, Stage, Workload};
+use super::sharded::{ShardFault, ShardWorkload};
+use super::workloads::{ClusterWorkload, MS, Stage, Workload};
 use crate::events::Site;
+use crate::nodes::Target;
 use crate::parse::STALL;
-use crate::scenario::{Action, MessageId, Point, Scenario, Step, Target, Trigger, Unlock};
+use crate::scenario::{Action, MessageId, Point, Scenario, Step, Trigger, Unlock};
+use crate::sharding::ShardStage;
 use crate::support::Support;
 
 /// The leadership for which a server is isolated, or a client's message delayed. It is long enough to miss two
@@ -29,16 +32,20 @@ pub(super) enum Kind {
     Client,
     /// A thread stalls after an unlock.
     Stall,
+    /// Any fault at a message of a migration or a commit.
+    Protocol,
+    /// Such a message is lost, or its caller crashes.
+    Interruption,
 }
 
 /// All runs of a workload with one fault of each of these kinds.
 pub(super) type Pass = (Workload, &'static [Kind]);
 
 /// The passes of a search, in order: every single fault precedes any pair.
-pub(super) fn passes(stage: Stage, servers: usize) -> impl Iterator<Item = Pass> {
+pub(super) fn passes(stage: Stage, servers: usize) -> Vec<Pass> {
+    use ClusterWorkload::{Failover, PowerFailure, Steady};
     use Kind::{Client, External, Stall};
-    use Workload::{Failover, PowerFailure, Steady};
-    const RAFT: &[Pass] = &[
+    const RAFT: &[(ClusterWorkload, &[Kind])] = &[
         (Steady, &[]),
         (Steady, &[External]),
         (Steady, &[Stall]),
@@ -47,7 +54,7 @@ pub(super) fn passes(stage: Stage, servers: usize) -> impl Iterator<Item = Pass>
         (Failover, &[Stall]),
         (Steady, &[External, External]),
     ];
-    const SERVICE: &[Pass] = &[
+    const SERVICE: &[(ClusterWorkload, &[Kind])] = &[
         (Steady, &[]),
         (Steady, &[External]),
         (Steady, &[Stall]),
@@ -59,9 +66,32 @@ pub(super) fn passes(stage: Stage, servers: usize) -> impl Iterator<Item = Pass>
         (Failover, &[Stall]),
         (Steady, &[Client, Client]),
     ];
+    if let Some(stage) = stage.in_lab_4() {
+        return sharded_passes(stage);
+    }
     let all = if stage < Stage::Service { RAFT } else { SERVICE };
     // A failover needs a majority without the leader.
-    all.iter().copied().filter(move |&(workload, _)| workload != Failover || servers >= 3)
+    let possible = all.iter().filter(|&&(workload, _)| workload != Failover || servers >= 3);
+    possible.map(|&(workload, kinds)| (Workload::Cluster(workload), kinds)).collect()
+}
+
+fn sharded_passes(stage: ShardStage) -> Vec<Pass> {
+    let workloads: &[ShardWorkload] = match stage {
+        ShardStage::Migrations | ShardStage::Controllers => {
+            &[ShardWorkload::Migration, ShardWorkload::Return]
+        }
+        ShardStage::Transactions | ShardStage::Recovery => &[ShardWorkload::Conflict],
+        ShardStage::MovingTransactions => {
+            &[ShardWorkload::MovingParticipant, ShardWorkload::OtherParticipant]
+        }
+    };
+    let mut passes: Vec<Pass> = Vec::new();
+    for &workload in workloads {
+        passes.push((Workload::Sharded(stage, workload), &[]));
+        passes.push((Workload::Sharded(stage, workload), &[Kind::Protocol]));
+    }
+    passes.push((Workload::Sharded(stage, workloads[0]), &[Kind::Interruption, Kind::Interruption]));
+    passes
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -74,6 +104,7 @@ pub(super) enum Fault {
     /// Like `Duplicate`, but the copy arrives only when the run finishes.
     Replay(MessageId),
     Stall(ServerId, Unlock, Duration),
+    Sharded(ShardFault),
 }
 
 /// A scenario whose steps are grouped by fault. It prints as a scenario file.
@@ -129,11 +160,20 @@ impl Candidate {
         let mut faults = BTreeSet::new();
         for &(at, ref site) in sites {
             match *site {
-                Site::Sent(ref message) if message.is_clients || kind == Kind::External => {
+                Site::Protocol(ref site) => {
+                    let Workload::Sharded(stage, workload) = workload else { continue };
+                    let all = workload.faults_at(stage, site).into_iter();
+                    let chosen = all.filter(|fault| kind == Kind::Protocol || fault.is_interruption());
+                    faults.extend(chosen.map(|fault| (at, Fault::Sharded(fault))));
+                }
+                Site::Sent(ref message) if message.is_clients() || kind == Kind::External => {
                     faults.extend(self.faults_after(message).into_iter().map(|fault| (after(at), fault)));
                     // A server that fails to save has no other site.
-                    if !message.is_clients && stage >= Stage::Crashes && workload == Workload::Failover {
-                        faults.insert((after(at), Fault::Restart(message.from, None)));
+                    if let (Target::Server(from), Target::Server(_)) = (message.from, message.to)
+                        && stage >= Stage::Crashes
+                        && workload == Workload::Cluster(ClusterWorkload::Failover)
+                    {
+                        faults.insert((after(at), Fault::Restart(from, None)));
                     }
                 }
                 Site::Saved(server) if stage >= Stage::Crashes && kind == Kind::External => faults.extend([
@@ -150,19 +190,20 @@ impl Candidate {
 
     /// The faults that can strike while a message is in flight.
     fn faults_after(&self, message: &MessageId) -> Vec<Fault> {
-        let MessageId { from, to, is_clients, is_reply, .. } = *message;
-        let mut faults = match (is_clients, is_reply) {
-            (false, false) => vec![Fault::Isolate(from)],
-            (false, true) => vec![Fault::Isolate(from), Fault::Isolate(to)],
-            (true, false) => Vec::new(),
-            (true, true) => vec![Fault::Isolate(from), Fault::Restart(from, None)],
+        let mut faults = match (message.from, message.to) {
+            (Target::Server(from), Target::Server(to)) if message.is_reply => {
+                vec![Fault::Isolate(from), Fault::Isolate(to)]
+            }
+            (Target::Server(from), Target::Server(_)) => vec![Fault::Isolate(from)],
+            (Target::Server(from), _) => vec![Fault::Isolate(from), Fault::Restart(from, None)],
+            _ => Vec::new(),
         };
         if !self.intercepts(message) {
             faults.extend([Fault::Lose, Fault::Delay].map(|fault| fault(message.clone())));
             // A caller never sees a second reply.
             if !message.is_reply {
                 faults.push(Fault::Duplicate(message.clone()));
-                faults.extend(message.is_clients.then(|| Fault::Replay(message.clone())));
+                faults.extend(message.is_clients().then(|| Fault::Replay(message.clone())));
             }
         }
         faults
@@ -179,12 +220,13 @@ impl Candidate {
         // A late message matters once its receiver has changed state. Before 2C, only its messages hint at that.
         let change = if support.restart { Point::AfterSave } else { Point::AfterSend };
         let deliver_late = |message: MessageId| Step {
-            trigger: Some(Trigger::Server(Target::Server(message.to), change)),
+            trigger: Some(Trigger::Server(message.to, change)),
             ..Step::new(at + self.baseline.latency, Action::Deliver(message))
         };
         let steps = match fault.clone() {
+            Fault::Sharded(fault) => fault.steps(),
             Fault::Lose(message) => vec![now(Action::Drop(message))],
-            Fault::Delay(message) if message.is_clients => {
+            Fault::Delay(message) if message.is_clients() => {
                 vec![now(Action::Hold(message.clone())), later(Action::Deliver(message))]
             }
             Fault::Replay(message) => vec![now(Action::Duplicate(message))],
@@ -224,11 +266,13 @@ fn stalls(sites: &[(Duration, Site)], saves: usize) -> BTreeSet<(Duration, Fault
         let (server, file, line, function) = match *site {
             Site::Unlocked(server, ref file, line) => (server, file, line, None),
             Site::UnlockedIn(server, ref file, line, ref function) => (server, file, line, Some(function)),
-            Site::Sent(MessageId { is_clients: true, is_reply: false, .. }) => continue,
-            Site::Sent(MessageId { from: server, .. }) | Site::Received(server) | Site::Saved(server) => {
+            Site::Sent(MessageId { from: Target::Server(server), .. })
+            | Site::Received(server)
+            | Site::Saved(server) => {
                 events.insert(server, index);
                 continue;
             }
+            Site::Sent(_) | Site::Protocol(_) => continue,
         };
         let since_armed = sites[..=index].iter().rev().take_while(|(time, _)| *time >= before(*at));
         let ordinal = since_armed.clone().filter(|(_, other)| other == site).count();
@@ -298,7 +342,8 @@ mod tests {
     fn the_readme_gives_the_largest_number_of_faults() {
         let readme = include_str!("../../../../README.md");
         for &stage in Stage::value_variants() {
-            let most = passes(stage, 3).map(|(_, kinds)| kinds.len()).max().expect("there are passes");
+            let most =
+                passes(stage, 3).into_iter().map(|(_, kinds)| kinds.len()).max().expect("there are passes");
             let phrase = format!("a failing run with at most {}", FAULTS[most]);
             assert!(readme.contains(&phrase), "for {stage}, README.md should say: {phrase}");
         }

@@ -7,7 +7,10 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 
-use crate::scenario::{Action, Operation, Scenario, Step, Target, Trigger};
+use super::sharded::ShardWorkload;
+use crate::nodes::Target;
+use crate::scenario::{Action, Operation, Scenario, Step, Trigger};
+use crate::sharding::ShardStage;
 
 pub(super) const MS: Duration = Duration::from_millis(1);
 
@@ -35,16 +38,55 @@ pub(super) enum Stage {
     Service,
     #[value(name = "3b")]
     ServiceSnapshots,
+    #[value(name = "4b")]
+    Migrations,
+    #[value(name = "4c")]
+    Controllers,
+    #[value(name = "4d")]
+    Transactions,
+    #[value(name = "4e")]
+    Recovery,
+    #[value(name = "4f")]
+    MovingTransactions,
+}
+
+impl Stage {
+    pub(super) fn in_lab_4(self) -> Option<ShardStage> {
+        ShardStage::named(&self.to_string())
+    }
 }
 
 impl Display for Stage {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        f.write_str(["2A", "2B", "2C", "2D", "3A", "3B"][*self as usize])
+        f.write_str(["2A", "2B", "2C", "2D", "3A", "3B", "4B", "4C", "4D", "4E", "4F"][*self as usize])
     }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Workload {
+    Cluster(ClusterWorkload),
+    Sharded(ShardStage, ShardWorkload),
+}
+
+impl Workload {
+    pub(super) fn scenario(self, stage: Stage, servers: usize, seed: u64) -> Scenario {
+        match self {
+            Workload::Cluster(workload) => workload.scenario(stage, servers, seed),
+            Workload::Sharded(stage, workload) => workload.scenario(stage, seed),
+        }
+    }
+
+    /// The leadership after which no fault begins.
+    pub(super) fn faults_until(self, stage: Stage) -> Duration {
+        match self {
+            Workload::Cluster(workload) => workload.faults_until(stage),
+            Workload::Sharded(..) => Duration::MAX,
+        }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ClusterWorkload {
     /// Only commands or operations.
     Steady,
     /// Also isolates a leader, which then has to catch up: by a snapshot, if the stage has them.
@@ -56,10 +98,10 @@ pub(super) enum Workload {
 /// Actions, by milliseconds of leadership. No fault comes after the last of them.
 type Script = Vec<(u32, Vec<Action>)>;
 
-impl Workload {
-    pub(super) fn scenario(self, stage: Stage, servers: usize, seed: u64) -> Scenario {
+impl ClusterWorkload {
+    fn scenario(self, stage: Stage, servers: usize, seed: u64) -> Scenario {
         let mut steps = Vec::new();
-        if self == Workload::Failover && stage < Stage::Service {
+        if self == ClusterWorkload::Failover && stage < Stage::Service {
             // Two candidates compete in the first term, and a voter can crash between their requests. If both
             // win, neither hears of the other.
             steps.push(Step::new(Duration::ZERO, Action::Cut(Target::Server(0), Target::Server(1))));
@@ -75,7 +117,7 @@ impl Workload {
         for (time, actions) in self.script(stage) {
             steps.extend(actions.into_iter().map(|action| after(time * MS, action)));
         }
-        if self == Workload::PowerFailure {
+        if self == ClusterWorkload::PowerFailure {
             let restart = |server| after(self.faults_until(stage), Action::Restart(Target::Server(server)));
             steps.extend((0..servers).map(restart));
         }
@@ -89,11 +131,12 @@ impl Workload {
             latency: 5 * MS,
             snapshots: if stage == Stage::Snapshots { 2 } else { 0 },
             limit: (stage == Stage::ServiceSnapshots).then_some(SNAPSHOT_LIMIT),
+            sharding: None,
             steps,
         }
     }
 
-    pub(super) fn faults_until(self, stage: Stage) -> Duration {
+    fn faults_until(self, stage: Stage) -> Duration {
         self.script(stage).last().map_or(0, |&(time, _)| time) * MS
     }
 
@@ -107,10 +150,10 @@ impl Workload {
         };
         match self {
             // The last command follows all faults, and releases late messages.
-            Workload::Steady | Workload::PowerFailure => {
+            ClusterWorkload::Steady | ClusterWorkload::PowerFailure => {
                 vec![(50, submit("a")), (100, submit("b")), (150, submit("c")), (250, submit("d"))]
             }
-            Workload::Failover => vec![
+            ClusterWorkload::Failover => vec![
                 (50, vec![Action::HealLink(Target::Server(0), Target::Server(1))]),
                 (50, submit("ab")),
                 (100, isolate_leader()),
@@ -132,14 +175,14 @@ impl Workload {
         let put = |client, number| invoke(client, Operation::Put(value(client, number)));
         let append = |client, number| invoke(client, Operation::Append(value(client, number)));
         match self {
-            Workload::Steady | Workload::PowerFailure => vec![
+            ClusterWorkload::Steady | ClusterWorkload::PowerFailure => vec![
                 (50, vec![put(0, 11), get(1)]),
                 (100, vec![append(0, 12), append(1, 13), get(1)]),
                 (150, vec![put(1, 14), get(0)]),
                 (200, vec![append(0, 15), get(1)]),
             ],
             // In each failover, C1 moves to the new leader, while C0 still trusts the old one.
-            Workload::Failover => vec![
+            ClusterWorkload::Failover => vec![
                 (50, vec![put(0, 11), append(1, 12)]),
                 (150, isolate_leader()),
                 (150, vec![append(1, 13), append(1, 14), append(1, 15)]),

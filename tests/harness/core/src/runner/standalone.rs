@@ -62,6 +62,13 @@ impl Standalone {
         Standalone { config, test, scenario }
     }
 
+    /// Declares that the servers form several clusters.
+    #[must_use]
+    pub fn with_groups(mut self) -> Standalone {
+        self.scenario.style = Style::Groups;
+        self
+    }
+
     /// Runs the body.
     pub fn run(&self) -> Finished {
         self.finish(&self.simulate())

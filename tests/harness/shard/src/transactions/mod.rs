@@ -14,7 +14,7 @@ mod script;
 mod workload;
 
 use self::report::attempt_name;
-use std::cell::{Ref, RefCell};
+use std::cell::Ref;
 use std::time::Duration;
 
 use harness_core::limits::SHARD_CALL_WITHIN;
@@ -55,9 +55,7 @@ impl ShardCluster {
         decisions: Decisions,
         body: fn(&mut ShardCluster),
     ) {
-        let attempts = RefCell::new(Attempts::new(decisions));
-        let mut store =
-            ShardCluster::new(context, setup, Some(Transactions { history: RefCell::default(), attempts }));
+        let mut store = ShardCluster::new(context, setup, Some(Transactions::new(decisions)), None);
         body(&mut store);
         store.conclude();
     }

@@ -98,6 +98,13 @@ impl CallLog {
         self.fail_transaction(Violation::new(rule::TRANSACTION_RESULT, expected, seen), &last)
     }
 
+    /// True if no order explains the results so far. Until every key has been read, that may be undecided.
+    pub(crate) fn is_refuted(&self) -> bool {
+        let history = self.observed().history.borrow();
+        let transactions: Vec<Transaction> = history.records.iter().flat_map(Record::transactions).collect();
+        matches!(labtxn::check(&transactions), Verdict::Invalid(_))
+    }
+
     /// Checks the history at the end of the run.
     pub(crate) fn judge_transactions(&self) -> Option<Violation> {
         let history = self.observed().history.borrow();
