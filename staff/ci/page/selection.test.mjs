@@ -62,7 +62,7 @@ function anyAction(run, selection, below) {
     { type: "frame", frame: below(4) }, run.isSelectable(node) && { type: "node", node },
     { type: "index", index: pick([null, 1, 2]), group: below(run.groups.length) }, { type: "shard", shard: below(8) },
     { type: "tab", tab: pick(/** @type {const} */ (["story", "messages", "events"])) },
-    { type: "mode", mode: pick(/** @type {const} */ (["cluster", "diagram"])) },
+    { type: "mode", mode: pick(/** @type {const} */ (["shards", "cluster", "diagram"])) },
     { type: "failure", opensCode: pick([undefined, true]) }, { type: "back" }, { type: "closeCode" },
   ];
   return pick(actions.filter((action) => action !== false));

@@ -2,6 +2,7 @@
 import { button, byId, html, render } from "../../lab/src/picture/page/dom.js";
 import { WHAT } from "../../lab/src/picture/page/model/file.js";
 import { say } from "../../lab/src/picture/page/words.js";
+import { CallerControls, isController } from "./caller_controls.js";
 import { COMMANDS, VALUES, actionsAfter, firstUnused } from "./scenario.js";
 import { playWords } from "./words.js";
 /** @import { Attributes } from "../../lab/src/picture/page/dom.js" */
@@ -33,9 +34,9 @@ export class Controls {
   form = html("form", { class: "row" }, this.command, html("button", { class: "primary", "aria-keyshortcuts": "Shift+s" }, playWords.submit));
   key = html("input", { "aria-label": playWords.key, placeholder: playWords.key, maxlength: 30, size: 4 });
   value = html("input", { "aria-label": playWords.value, placeholder: playWords.value, maxlength: 30, size: 12 });
-  operations = html("div", { class: "stack" },
-    html("div", { class: "row" }, this.key, this.value),
-    html("div", { class: "row" }, ...["Put", "Append", "Get"].map((verb) => button(verb, () => this.invoke(verb.toLowerCase()), { class: "primary" }))));
+  verbs = ["Put", "Append", "Get"].map((verb) => button(verb, () => this.invoke(verb.toLowerCase()), { class: "primary" }));
+  operations = html("div", { class: "stack" }, html("div", { class: "row" }, this.key, this.value), html("div", { class: "row" }, ...this.verbs));
+  callers = new CallerControls(this);
   faults = html("div", { class: "stack" });
   element = html("div", { id: "controls", class: "stack" }, this.form, this.operations, this.faults);
   hint = html("p", { id: "hint", class: "hint" });
@@ -57,7 +58,7 @@ export class Controls {
   invoke(verb) {
     const [name, key, value] = [this.name, this.key.value, this.value.value];
     this.session.act((outcome) => {
-      const operands = verb === "get" ? [key] : [key, value || firstUnused(VALUES, outcome)];
+      const operands = verb === "get" || this.value.hidden ? [key] : [key, value || firstUnused(VALUES, outcome)];
       return [verb, name, ...operands.map((text) => JSON.stringify(text))].join(" ");
     });
     this.value.value = "";
@@ -73,26 +74,39 @@ export class Controls {
   }
 
   /**
+   * @param {string} name
+   * @param {string} label
+   * @param {string} verb
+   * @param {string | false} key
+   */
+  fault(name, label, verb, key, disabled = false) {
+    return this.button(label, `${verb} ${name}`, { "aria-label": `${label} ${name}`, "aria-keyshortcuts": key && `Shift+${key}`, disabled });
+  }
+
+  /**
    * @param {Page} page
    * @param {Outcome} outcome
    */
   draw({ node, run, time, selection, state: { servers, clients } }, outcome) {
-    const { supports, actions } = outcome;
+    const { supports, actions, header: { stage } } = outcome;
     this.name = run.names[node];
-    this.hint.textContent = actionsAfter(outcome, time).length > 0 ? playWords.branchHint : playWords.hint;
+    this.hint.textContent = actionsAfter(outcome, time).length > 0 ? playWords.branchHint : selection.mode === "shards" ? playWords.protocolHint : playWords.hint;
     // The source panel needs the room.
     this.element.hidden = !this.session.canAct || selection.code !== null;
     this.hint.hidden = this.element.hidden;
     const client = clients.find((one) => one.node === node);
     const hasCuts = [...servers, ...clients].some((one) => one.isCutFrom.includes(true));
     this.form.hidden = !supports.submit || clients.length > 0;
-    this.operations.hidden = !client;
+    this.operations.hidden = !client || isController(client) || client.status === "crashed";
+    // From 4D on, the kit chooses the values.
+    this.value.hidden = this.verbs[0].hidden = (stage ?? "") >= "4D";
     if (client) {
-      this.key.defaultValue = actions.findLast(({ key }) => key)?.key ?? "k";
-      render(this.faults, [client.name, client.isCutFrom, hasCuts], () => [this.links(client, servers, hasCuts)]);
+      this.key.defaultValue = actions.findLast(({ key }) => key)?.key ?? (stage ? "k7" : "k");
+      render(this.faults, [client.name, client.status, client.isCutFrom, hasCuts, stage, run.groups], () =>
+        (stage ? this.callers.rows(client, stage, run.groups.map(({ letter }) => letter)) : [this.links(client, servers, hasCuts)]));
       return;
     }
-    const server = servers[node - 1];
+    const server = servers[node - servers[0].node];
     const { name, status, isCutFrom, areTimersHeld } = server;
     this.command.placeholder = say(status === "leader" ? playWords.commandFor : playWords.onlyLeader, { name });
     const peers = servers.filter((peer) => peer !== server);
@@ -102,8 +116,7 @@ export class Controls {
       !supports.standard_messages && !run.variables.isExact(node, WHAT.LOG) && playWords.customMessages,
     ].filter(Boolean).join("");
     /** @type {(label: string, verb: string, key: string | false, disabled?: boolean) => HTMLElement} */
-    const fault = (label, verb, key, disabled = false) =>
-      this.button(label, `${verb} ${name}`, { "aria-label": `${label} ${name}`, "aria-keyshortcuts": key && `Shift+${key}`, disabled });
+    const fault = (...parts) => this.fault(name, ...parts);
     render(this.faults, [name, status, isCutFrom, areTimersHeld, hasCuts, limits], () => [
       html("div", { class: "row" },
         isDown && supports.restart ? fault(playWords.restart, "restart", "c") : fault(playWords.crash, "crash", "c", isDown),

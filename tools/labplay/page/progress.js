@@ -17,7 +17,8 @@ export function findLackOfProgress(run) {
   let period = { from: 0, to: 0, symptom: "" };
   const isLong = () => period.symptom !== "" && period.to - period.from >= NO_PROGRESS.least;
   for (let time = 0; time <= run.end; time += NO_PROGRESS.interval) {
-    const symptom = symptomOf(stateAt(run, run.momentAt(time)).servers);
+    const groups = run.groups.length > 0 ? run.groups : [undefined];
+    const symptom = groups.map((group) => symptomOf(stateAt(run, run.momentAt(time), group).servers)).find(Boolean) ?? "";
     if (symptom === period.symptom) period.to = time;
     else if (isLong()) break;
     else period = { from: time, to: time, symptom };

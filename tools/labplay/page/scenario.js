@@ -16,7 +16,7 @@ export const withoutActions = (text, actions) =>
  * @param {number} time
  */
 export function withRoomAfter(text, { header }, time) {
-  if (header.duration_us - time > EXTENSION / 2) return text;
+  if ((header.start_us ?? 0) + header.duration_us - time > EXTENSION / 2) return text;
   const setting = `duration ${Math.min(header.duration_us + EXTENSION, DURATION_MAX) / 1e6}s`;
   const old = /^[ \t]*duration\s[^#\n]*[^\s#]/im;
   return old.test(text) ? text.replace(old, setting) : `${text.trimEnd()}\n${setting}\n`;
@@ -34,7 +34,7 @@ export const actionsAfter = ({ actions }, time) => actions.filter(({ due_us }) =
  */
 export function withAction(text, outcome, time, action) {
   const past = withoutActions(text, actionsAfter(outcome, time));
-  return `${withRoomAfter(past, outcome, time).trimEnd()}\nat ${time / 1e6}s ${action}\n`;
+  return `${withRoomAfter(past, outcome, time).trimEnd()}\nat ${(time - (outcome.header.start_us ?? 0)) / 1e6}s ${action}\n`;
 }
 
 /** The default commands for Raft. */

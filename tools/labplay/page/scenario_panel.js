@@ -36,15 +36,15 @@ export class ScenarioPanel {
       if (file) session.enqueue(() => session.open(file));
     } });
     byId("menu").prepend(chooser, button(playWords.open, () => chooser.click()), button(playWords.save, () => session.enqueue(async () => this.download())));
-    this.drawSyntax(false);
+    this.drawSyntax("raft");
     byId("side").append(this.card);
     byId("main").append(this.editor);
   }
 
-  /** @param {boolean} hasClients */
-  drawSyntax(hasClients) {
-    const { settings, raft, service, faults } = playWords.examples;
-    render(this.syntax, hasClients, () => [...settings, ...(hasClients ? service : raft), ...faults].flatMap(([line, note]) =>
+  /** @param {"raft" | "service" | "sharded"} lab */
+  drawSyntax(lab) {
+    const { settings, faults, [lab]: own } = playWords.examples;
+    render(this.syntax, lab, () => (lab === "sharded" ? own : [...settings, ...own, ...faults]).flatMap(([line, note]) =>
       [html("dt", {}, html("code", {}, line)), html("dd", { class: "hint" }, ...withCode(note))]));
   }
 
@@ -61,8 +61,8 @@ export class ScenarioPanel {
   draw(page, outcome) {
     const { session, list } = this;
     const { run, time, revision } = page;
-    const hasClients = run.clients.nodes.length > 0;
-    this.drawSyntax(hasClients);
+    const lab = outcome.header.stage ? "sharded" : run.clients.nodes.length > 0 ? "service" : "raft";
+    this.drawSyntax(lab);
     this.card.hidden = session.todo !== "";
     this.undo.disabled = session.undoStack.length === 0;
     this.redo.disabled = session.redoStack.length === 0;
@@ -74,13 +74,13 @@ export class ScenarioPanel {
     const timeOf = ({ at_us, due_us, pending }) => at_us ?? (pending ? Math.max(due_us, run.end) : due_us);
     const actions = [...outcome.actions].sort((one, other) => timeOf(one) - timeOf(other));
     const past = actions.filter((action) => timeOf(action) <= time).length;
-    const hint = hasClients ? playWords.noOperations : playWords.noActions;
+    const hint = { raft: playWords.noActions, service: playWords.noOperations, sharded: playWords.noCalls }[lab];
     const isNew = render(list, [revision, past], () => (actions.length === 0 ? [html("li", { class: "hint" }, hint)] : actions.map((action, place) =>
       html("li", { "data-future": place >= past },
         html("button", { type: "button", class: "item", click: () => page.dispatch({ type: "seek", time: timeOf(action) + REACTION_TIME }) },
           html("small", {}, seconds(timeOf(action))),
           html("span", {}, html("code", {}, action.what),
-            action.leader === null ? "" : html("small", {}, ` (S${action.leader})`),
+            action.leader === null ? "" : html("small", {}, ` (${run.names[action.leader + 1]})`),
             action.skipped ? html("em", { class: "bad" }, say(playWords.skipped, action)) : "")),
         iconButton("remove", say(playWords.remove, action), () => session.remove(action))))));
     if (isNew) scrollToItem(list, list.children[Math.max(past - 1, 0)]);

@@ -75,10 +75,10 @@ export class ScenarioSession extends Session {
     super.enqueue(() => task().finally(() => this.store()));
   }
 
-  /** No action can follow a failure, or the end of a run with `finish`. */
+  /** No action can precede lab 4's first configuration, or follow a failure or the end of a run with `finish`. */
   get canAct() {
     const { page } = this;
-    if (!page || this.todo) return false;
+    if (!page || this.todo || page.time < (page.run.scenario?.header.start_us ?? 0)) return false;
     return page.time < page.run.stop || !(page.run.verdict ?? page.run.fired.some(({ verb }) => verb === "finish"));
   }
 
@@ -124,7 +124,7 @@ export class ScenarioSession extends Session {
     const wasExample = this.todo !== "";
     const hasLeader = own.stretches.flat().some(({ role }) => ROLES[role] === "leader");
     /** @type {Outcome | false} */
-    const example = outcome.not_started && !hasLeader && !outcome.header.clients && Reflect.get(globalThis, "RECORDINGS")?.election;
+    const example = outcome.not_started && !hasLeader && !outcome.header.clients && !outcome.header.stage && Reflect.get(globalThis, "RECORDINGS")?.election;
     this.todo = (example && outcome.failure?.summary) || "";
     const run = example ? new TracedRun(example.trace, { scenario: example, sources }) : own;
     this.lackOfProgress = findLackOfProgress(run);
@@ -132,7 +132,8 @@ export class ScenarioSession extends Session {
     const startsOver = this.page ? wasExample !== Boolean(example) : !fragment().has("view");
     this.page?.load(run, startsOver ? 0 : time);
     this.page ??= new Page(run, this);
-    if (startsOver && !reducedMotion.matches && !this.page.player.isPlaying) this.page.togglePlayback();
+    // In lab 4, nothing happens until the reader acts.
+    if (startsOver && !outcome.header.stage && !reducedMotion.matches && !this.page.player.isPlaying) this.page.togglePlayback();
   }
 
   /**
@@ -226,7 +227,10 @@ export class ScenarioSession extends Session {
    * @param {number} other
    */
   toggleLink(one, other) {
-    this.act((_, { state: { servers, clients } }) => linkAction([...servers, ...clients][one - 1], servers[other - 1]));
+    this.act((_, { state: { servers, clients } }) => {
+      const [end] = [...servers, ...clients].filter(({ node }) => node === one);
+      return linkAction(end, servers[other - servers[0].node]);
+    });
   }
 
   /**

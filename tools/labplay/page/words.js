@@ -20,6 +20,14 @@ export const playWords = {
   show: localized("Show", "查看"),
 
   hint: localized("Click a server, a message or a link.", "点击服务器、消息或链路。"),
+  protocolHint: localized("The arrow keys stop at each message of a migration or a commit.", "方向键会停在迁移或提交的每条消息处。"),
+  changeTo: localized("Change to", "变更为"),
+  recover: localized("Recover", "接手完成"),
+  idleController: localized("This controller has no part in this stage.", "这个阶段用不到这个控制器。"),
+  keysOfTransaction: localized("Keys of a transaction", "事务的键"),
+  appendToAll: localized("Append to all", "全部追加"),
+  getAll: localized("Get all", "全部读取"),
+  noCalls: localized("Your actions appear here. Select a client or a controller, and start a call.", "你的操作会列在这里。选中一个客户端或控制器，发起一次调用。"),
   branchHint: localized("An action here discards the later ones.", "在这里操作会丢弃之后的操作。"),
   discarded: localized("Later actions discarded: {count}.", "已丢弃之后的操作：{count} 个。"),
   restore: localized("Restore them", "恢复它们"),
@@ -77,7 +85,7 @@ export const playWords = {
     heal: localized("heal all links", "恢复所有链路"),
     undo: localized("undo, redo", "撤销，重做"),
   },
-  /** With either `raft` or `service`, these lines are a valid scenario, which a test runs. */
+  /** `sharded` is a valid scenario, and so are the rest with either `raft` or `service`. A test runs them. */
   examples: {
     settings: [
       ["seed 1", localized("picks the election timeouts", "决定选举超时")],
@@ -94,6 +102,21 @@ export const playWords = {
       ["clients 2", localized("up to 3", "最多 3 个")],
       ["limit 1000", localized("bytes before a snapshot (3B)", "超过该字节数则做快照（3B）")],
       ['at 1s append C0 "k" "apples,"', '`put`, `get C0 "k"`'],
+    ],
+    sharded: [
+      ["stage 4f", localized("4b to 4f: the checks and the faults", "4b 到 4f：决定检查和故障")],
+      ["groups 2", localized("or 3, with Z", "或 3，加上 Z")],
+      ["shards XXXXYYYY", localized("the first configuration", "第一个配置")],
+      ["duration 10s", localized("after that configuration", "从该配置完成时算起")],
+      ['at 0s append C0 "k7"', localized('or `get C0 "k7"`', '或 `get C0 "k7"`')],
+      ['at 0s transact C1 append "k0" get "k7"', localized("from 4D on", "从 4D 开始")],
+      ["at 0s after C1 sends Decide crash C1", "`restart`, `pause`, `resume`"],
+      ["at 1s change K0 Y", localized("rebalances across these groups", "在这些组之间重新均衡")],
+      ["at 1s before K0 receives Freeze reply hold it", "`drop it`, `duplicate it`"],
+      ["at 2s recover K1", localized("calls `finish` (4C)", "调用 `finish`（4C）")],
+      ["at 3s deliver held", localized("all held messages", "所有被扣留的消息")],
+      ["at 3s crash X.leader", "`X0`, `Y2`"],
+      ["at 6s finish", localized("heals all, and requires progress", "恢复一切，并要求取得进展")],
     ],
     faults: [
       ["at 0s hold timers S1", localized("or `release timers`", "或 `release timers`")],

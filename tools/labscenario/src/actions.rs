@@ -80,10 +80,10 @@ impl Injector {
                 self.set_links(one..one + 1, self.everyone(), World::mend, &note);
             }
             Action::HealAll => self.set_links(self.everyone(), servers, World::mend, "all partitions healed"),
-            Action::Drop(ref message) => self.intercept(message, Interception::Drop)?,
-            Action::Hold(ref message) => self.intercept(message, Interception::Hold)?,
-            Action::Duplicate(ref message) => self.intercept(message, Interception::Duplicate)?,
-            Action::Deliver(ref message) => self.intercept(message, Interception::Deliver)?,
+            Action::Drop(ref message) => self.intercept(message, Interception::Drop, outcome)?,
+            Action::Hold(ref message) => self.intercept(message, Interception::Hold, outcome)?,
+            Action::Duplicate(ref message) => self.intercept(message, Interception::Duplicate, outcome)?,
+            Action::Deliver(ref message) => self.intercept(message, Interception::Deliver, outcome)?,
             Action::Intercept(_) => unreachable!("its trigger has named the message"),
             Action::DeliverHeld => {
                 if self.world.release(|_| true) == 0 {
@@ -192,7 +192,8 @@ impl Injector {
         }
     }
 
-    fn intercept(&self, message: &MessageId, how: Interception) -> Result<(), Skip> {
+    fn intercept(&self, message: &MessageId, how: Interception, outcome: &mut Outcome) -> Result<(), Skip> {
+        outcome.message = Some(message.to_string());
         let call = self.events.call_of(message).ok_or(Skip::NotSent)?;
         let leg = if message.is_reply { Leg::Reply } else { Leg::Request };
         self.world.intercept(call, leg, how).then_some(()).ok_or(Skip::NotInFlight)

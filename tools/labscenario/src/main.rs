@@ -387,13 +387,10 @@ impl<'a> Output<'a> {
 }
 
 fn action_json(step: &Step, outcome: &Outcome, start: Duration) -> Value {
-    let (command, message) = match &step.action {
-        Action::Submit(_, command) => (Some(command), None),
-        Action::Invoke(.., operation) => (operation.value(), None),
-        Action::Drop(id) | Action::Hold(id) | Action::Duplicate(id) | Action::Deliver(id) => {
-            (None, Some(id.to_string()))
-        }
-        _ => (None, None),
+    let command = match &step.action {
+        Action::Submit(_, command) => Some(command),
+        Action::Invoke(.., operation) => operation.value(),
+        _ => None,
     };
     json!({
         "line": step.line,
@@ -402,7 +399,7 @@ fn action_json(step: &Step, outcome: &Outcome, start: Duration) -> Value {
         "verb": step.action.verb(),
         "command": command,
         "key": if let Action::Invoke(_, key, _) = &step.action { Some(key) } else { None },
-        "message": message,
+        "message": outcome.message,
         "due_us": micros(start + step.at),
         "at_us": outcome.fired.as_ref().ok().copied().map(micros),
         "skipped": outcome.fired.as_ref().err(),

@@ -24,6 +24,8 @@ pub struct Outcome {
     pub nodes: Vec<u32>,
     /// The path and line of the lock after which a thread stalled.
     pub source: Option<String>,
+    /// The name of the message that it intercepted.
+    pub message: Option<String>,
     /// Why it was skipped, for programs.
     pub skip: Option<Skip>,
     /// The number of the server that `leader` meant, if the step uses that word.
@@ -42,6 +44,7 @@ impl Outcome {
             servers: Vec::new(),
             nodes: Vec::new(),
             source: None,
+            message: None,
             skip: Some(Skip::RunEnded),
             leader: None,
             accepted: None,

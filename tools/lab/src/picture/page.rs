@@ -35,6 +35,7 @@ const FILES: &[(&str, &str)] = files![
     "panels/source.css",
     "cluster/logs.js",
     "cluster/ring.js",
+    "cluster/shards.js",
     "diagram/diagram.js",
     "diagram/group_lanes.js",
     "diagram/labels.js",

@@ -114,7 +114,7 @@ fn at_protocol_message(step: &Step) -> Option<String> {
             format!("Fault: after {name}, all servers of {} restart.", GROUPS[group])
         }
         Action::Restart(Target::Member(..)) => return None,
-        _ => format!("Fault: {caller} crashes and restarts while {name} is in flight."),
+        _ => format!("Fault: while {name} is in flight, {caller} crashes and restarts."),
     })
 }
 

@@ -38,7 +38,7 @@
 //! `logs` lists the changes to logs. `5 3*2 4` means that, starting at index 5, a log now has two entries of term 3
 //! and one of term 4.
 //!
-//! Only a run with groups has `groups`, `stays` and `shard_story`. In such a run, votes and partition bits (`what` 7)
+//! Only a run with groups has `groups`, `stays`, `shard_story` and `protocol`. In such a run, votes and partition bits (`what` 7)
 //! identify servers by their index within the group.
 //!
 //! The optional `scripted` lists the nodes of the servers that the test plays itself.
@@ -55,6 +55,7 @@ mod facts;
 mod interner;
 mod legacy;
 mod operations;
+mod protocol;
 mod shard_timeline;
 #[allow(missing_docs)]
 pub mod steps;
@@ -72,6 +73,7 @@ pub use self::changes::StateSpan;
 use self::columns::Columns;
 pub use self::execution::Path;
 use self::execution::{Execution, Paths};
+use self::protocol::Protocol;
 pub use self::shard_timeline::ShardTimeline;
 use self::string_table::StringTable;
 use self::variables::{Sources, Variables};
@@ -116,6 +118,8 @@ pub struct TraceFile {
     /// The timeline of the shard involved in the failure, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shard_story: Option<ShardTimeline>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    protocol: Option<Protocol>,
     /// The servers that the test plays itself.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     scripted: Vec<usize>,
@@ -269,6 +273,7 @@ impl TraceFile {
             groups: trace.groups().collect(),
             stays,
             shard_story,
+            protocol: Protocol::of(trace),
             scripted: scripted_servers(trace),
             texts: texts.into_list(),
             events,
@@ -401,6 +406,7 @@ impl TraceFile {
                     .is_some_and(|of| steps.is_whole(of.lines.len(), of.functions.len(), events, nodes))
             })
             && self.diagnosis.iter().flat_map(|diagnosis| &diagnosis.nodes).all(|&node| node < nodes)
+            && self.protocol.iter().all(|protocol| protocol.is_whole(events, nodes))
             && self.are_groups_whole()
     }
 
@@ -439,11 +445,12 @@ fn without_unknown_sections(text: &str) -> serde_json::Result<TraceFile> {
     }
     let mut file: serde_json::Map<String, Value> = serde_json::from_str(text)?;
     // The steps refer to the variables and to the execution.
-    let unknown: [(bool, &[&str]); 5] = [
+    let unknown: [(bool, &[&str]); 6] = [
         (is_unknown::<Variables>(file.get("variables")), &["variables", "steps"]),
         (is_unknown::<Execution>(file.get("execution")), &["execution", "steps"]),
         (is_unknown::<steps::Steps>(file.get("steps")), &["steps"]),
         (is_unknown::<Diagnosis>(file.get("diagnosis")), &["diagnosis"]),
+        (is_unknown::<Protocol>(file.get("protocol")), &["protocol"]),
         (is_unknown::<Report>(file.get("report")), &["report"]),
     ];
     file.retain(|name, _| !unknown.iter().any(|(is, names)| *is && names.contains(&name.as_str())));

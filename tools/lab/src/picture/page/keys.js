@@ -1,6 +1,6 @@
 // The keyboard shortcuts: one table, from which the help is also drawn.
 import { byId, field, html } from "./dom.js";
-import { locationOf, positionOf } from "./model/selection.js";
+import { locationOf, modesOf, positionOf } from "./model/selection.js";
 import { stepBy } from "./stepping.js";
 import { words } from "./words.js";
 /** @import { UserAction } from "./model/actions.js" */
@@ -41,7 +41,10 @@ const KEYS = [
   { keys: ["a", "d"], help: words.help.hit, press: backOrForth((direction) => ({ type: "nextHit", direction, isOnSameNode: false })) },
   { keys: ["Shift+a", "Shift+d"], help: words.help.ownHit, press: backOrForth((direction) => ({ type: "nextHit", direction, isOnSameNode: true })) },
   { keys: ["Space", "k"], help: words.help.play, press: (page) => page.togglePlayback() },
-  { keys: ["v"], help: words.help.view, press: (page) => page.dispatch({ type: "mode", mode: page.selection.mode === "cluster" ? "diagram" : "cluster" }) },
+  { keys: ["v"], help: words.help.view, press: (page) => {
+    const modes = modesOf(page.run);
+    page.dispatch({ type: "mode", mode: modes[modes.indexOf(page.selection.mode) + 1] ?? modes[0] });
+  } },
   { keys: [..."0123456789"], help: words.help.node, press: (page, index) => byId("nodes").querySelectorAll("button")[index]?.click() },
   { keys: ["ArrowLeft", "ArrowRight"], help: words.help.unit, press: stepping() },
   { keys: ["Shift+ArrowLeft", "Shift+ArrowRight"], help: words.help.message, press: stepping("message") },

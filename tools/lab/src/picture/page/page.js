@@ -1,6 +1,7 @@
 // The page: one run and one selection, shown as a cluster or as a space-time diagram. Only `render` draws.
 import { Logs } from "./cluster/logs.js";
 import { Ring } from "./cluster/ring.js";
+import { drawShards } from "./cluster/shards.js";
 import { Diagram } from "./diagram/diagram.js";
 import { View } from "./diagram/view.js";
 import { button, byId, render, set } from "./dom.js";
@@ -9,7 +10,7 @@ import { firstSelection, update } from "./model/actions.js";
 import { fromAddress, toAddress } from "./model/address.js";
 import { WHAT } from "./model/file.js";
 import { rebase } from "./model/rebase.js";
-import { momentOf, nodeOf, showsFailure } from "./model/selection.js";
+import { modesOf, momentOf, nodeOf, showsFailure } from "./model/selection.js";
 import { stateAt } from "./model/state.js";
 import { Finder } from "./panels/finder.js";
 import { drawHeader, drawVerdict } from "./panels/header.js";
@@ -189,16 +190,17 @@ export class Page {
   render() {
     const { run, state, node, sent, selection: { mode, code, index } } = this;
     set(byId("main"), { "data-view": mode });
-    render(byId("views"), mode, () => /** @type {const} */ (["cluster", "diagram"]).map((one) =>
+    render(byId("views"), [mode, modesOf(run)], () => modesOf(run).map((one) =>
       button(words[one], () => this.dispatch({ type: "mode", mode: one }), { "aria-pressed": String(one === mode) })));
     drawHeader(run, this.host.status);
     drawVerdict(this);
     this.host.draw?.(this);
     this.timeline.draw();
+    if (mode === "shards") drawShards(this);
     if (mode === "cluster") this.ring.draw(run, state, { node, sent }, code !== null);
     byId("finder").hidden = !run.sources;
     this.source.draw();
-    byId("logs").hidden = !run.hasLogs;
+    byId("logs").hidden = !run.hasLogs || mode === "shards";
     if (state.servers.length > 0) {
       const inferred = state.servers.filter((server) => !run.variables.isExact(server.node, WHAT.LOG)).map(({ name }) => name);
       set(byId("logsInferred"), { hidden: inferred.length === 0 }).textContent =

@@ -27,8 +27,27 @@ export function stepBy(page, direction, unit = field("unit").value) {
     const steps = run.network.steps();
     return page.dispatch({ type: "seek", time: (direction > 0 ? steps.find((one) => one > time) : steps.findLast((one) => one < time)) ?? time });
   }
+  if (unit === "protocol") return stepThroughProtocol(page, direction);
   const from = page.selection.event ?? page.state.moment.event + Number(direction < 0);
   for (let event = from + direction; event >= 0 && event < run.length; event += direction) {
     if (UNITS[unit](run, event, from) && view.isShown(event)) return page.dispatch({ type: "event", event });
   }
+}
+
+/**
+ * Stops while the next message of a migration or a commit is in flight. It and its caller are then selected, ready for a fault.
+ * @param {Page} page
+ * @param {number} direction
+ */
+function stepThroughProtocol(page, direction) {
+  const { run, time } = page;
+  const steps = run.file.protocol?.steps ?? [];
+  /** @param {number} event */
+  const stopAt = (event) => run.at[event] + Math.round(run.network.latency * 0.4);
+  const event = direction > 0 ? steps.find((one) => stopAt(one) > time) : steps.findLast((one) => stopAt(one) < time);
+  if (event === undefined) return page.dispatch({ type: "seek", time: direction > 0 ? run.end : 0 });
+  const caller = run.kind[event] === KIND.REQUEST ? run.node[event] : run.other[event];
+  page.dispatch({ type: "seek", time: stopAt(event) });
+  if (run.isSelectable(caller)) page.dispatch({ type: "node", node: caller });
+  page.dispatch({ type: "message", event });
 }

@@ -109,7 +109,7 @@ export class View {
     // A shard timeline's margins have zero duration, so they cannot be restored from timestamps.
     const isWholeStory = this.story && storyScale?.span.every((place, end) => Math.abs(place - [this.from, this.to][end]) < 1);
     /** @param {number} place */
-    const time = (place) => (this.selection.mode === "cluster" || isWholeStory ? null : Math.max(Math.round(this.scale.time(place)), 0));
+    const time = (place) => (this.selection.mode !== "diagram" || isWholeStory ? null : Math.max(Math.round(this.scale.time(place)), 0));
     return {
       from: time(this.from), to: time(this.to), find: this.search || null, show: classes.size < CLASSES.length ? [...classes].join(",") : null,
       unfold: run.groups.length > 0 ? [...this.unfolded].map(({ letter }) => letter).join("") : null, story: run.shardStory && !this.story ? 0 : null,

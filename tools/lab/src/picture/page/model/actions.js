@@ -1,7 +1,7 @@
 // The reader's actions, and the pure function from each to the next selection.
 import { causesOf, lifeOfEntry } from "./causality.js";
 import { KIND } from "./file.js";
-import { NOTHING_SELECTED, callsOf, locationOf, neighbouringHit, neighbouringStep, pathOf, positionOf } from "./selection.js";
+import { NOTHING_SELECTED, callsOf, locationOf, modesOf, neighbouringHit, neighbouringStep, pathOf, positionOf } from "./selection.js";
 /** @import { Hit } from "./hits.js" */
 /** @import { Fields, Selection } from "./selection.js" */
 /** @import { Position, StepKind } from "./steps.js" */
@@ -46,7 +46,7 @@ export function amended(run, selection, changes) {
   if (!next.code) Object.assign(next, { hitLine: "", write: null });
   if (next.event === null || next.second === next.event) next.second = null;
   if (next.tab === "story" && !run.verdict) next.tab = "messages";
-  if (run.servers === 0) next.mode = "diagram";
+  if (!modesOf(run).includes(next.mode)) next.mode = modesOf(run)[0];
   return Object.freeze(next);
 }
 
@@ -55,8 +55,8 @@ export function amended(run, selection, changes) {
  * @param {TracedRun} run
  */
 export function firstSelection(run) {
-  const selection = update(run, NOTHING_SELECTED, { type: "mode", mode: run.servers > 0 && run.groups.length === 0 ? "cluster" : "diagram" });
-  return run.scenario ? selection : update(run, selection, { type: "failure", opensCode: true });
+  const selection = update(run, NOTHING_SELECTED, { type: "mode", mode: run.groups.length > 0 && !run.scenario ? "diagram" : modesOf(run)[0] });
+  return update(run, selection, run.scenario ? { type: "seek", time: run.scenario.header.start_us ?? 0 } : { type: "failure", opensCode: true });
 }
 
 /**

@@ -1,6 +1,6 @@
 // A selection as the parameters of a URL, so that it survives a reload and can be shared.
 import { amended, update } from "./actions.js";
-import { showsFailure } from "./selection.js";
+import { modesOf, showsFailure } from "./selection.js";
 /** @import { Fields, Selection } from "./selection.js" */
 /** @import { TracedRun } from "./traced_run.js" */
 
@@ -49,7 +49,7 @@ export function fromAddress(run, selection, asked) {
   const node = wholeNumber(asked.get("node"), run.names.length);
   const mode = asked.get("view") ?? (asked.has("from") ? "diagram" : selection.mode);
 
-  let next = update(run, selection, { type: "mode", mode: mode === "cluster" ? mode : "diagram" });
+  let next = update(run, selection, { type: "mode", mode: modesOf(run).find((one) => one === mode) ?? "diagram" });
   /** @param {Partial<Fields>} changes */
   const amend = (changes) => (next = amended(run, next, changes));
   if (event !== null) next = update(run, amend({ code: null }), { type: "event", event });

@@ -1,4 +1,4 @@
-// The clients of a run at any moment, with their operations.
+// The clients of a run at any moment, with their operations. Lab 4's controllers count as clients.
 import { nodesOf, partitionPoint } from "./file.js";
 /** @import { Operation } from "./file.js" */
 /** @import { Moment, Run } from "./run.js" */
@@ -15,19 +15,32 @@ export class Clients {
     /** @type {Operation[][]} By node. */
     this.operations = run.names.map(() => []);
     for (const operation of run.file.operations) this.operations[run.node[operation.called]].push(operation);
-    const all = run.servers > 0 && run.groups.length === 0 ? [...run.names.keys()].slice(run.servers + 1) : [];
+    // In a run with groups, the configuration store follows the servers.
+    const all = run.servers > 0 ? [...run.names.keys()].slice(run.servers + (run.groups.length > 0 ? 2 : 1)) : [];
+    // A scenario's `finish` starts further ones.
+    if (run.scenario?.header.stage) all.splice((run.scenario.header.clients ?? 0) + 2);
     const involved = [...run.proof.map(({ called }) => called), ...(run.verdict?.chain ?? [])].map((event) => run.node[event]);
     /** The clients that the cluster view shows. Those involved in the failure have priority. */
     this.nodes = [...new Set([...involved, ...all])].filter((node) => all.includes(node)).slice(0, CLIENTS_MAX).sort((one, other) => one - other);
     this.omitted = all.length - this.nodes.length;
   }
 
-  /** @param {Moment} moment */
-  at(moment) {
-    return this.nodes.map((node) => ({
-      node, name: this.run.names[node], latest: this.history(node, moment, 1).at(0),
-      isCutFrom: nodesOf({ first: 1, servers: this.run.servers }).map((server) => this.isCut(node, server, moment)),
-    }));
+  /**
+   * @param {Moment} moment
+   * @param {{first: number, servers: number}} group
+   */
+  at(moment, group = { first: 1, servers: this.run.servers }) {
+    const { run } = this;
+    return this.nodes.map((node) => {
+      const step = run.file.protocol?.steps.findLast((event) => event <= moment.event && run.node[event] === node);
+      return {
+        node, name: run.names[node], status: run.cluster.faultOf(node, moment) ?? /** @type {const} */ ("running"),
+        latest: this.history(node, moment, 1).at(0),
+        /** Its last request of a migration or a commit. */
+        lastStep: step === undefined ? "" : run.textOf(step),
+        isCutFrom: nodesOf(group).map((server) => this.isCut(node, server, moment)),
+      };
+    });
   }
 
   /**

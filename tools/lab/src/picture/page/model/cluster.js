@@ -48,6 +48,18 @@ export class Cluster {
   }
 
   /**
+   * What keeps a server, a client or a controller from running, if anything.
+   * @param {number} node
+   * @param {Moment} moment
+   */
+  faultOf(node, { event, time }) {
+    const started = this.starts[node].findLast((one) => one <= event) ?? -1;
+    if (this.crashes[node].some((one) => started < one && one <= event)) return /** @type {const} */ ("crashed");
+    const isPaused = this.pauses.findLast(([at, paused]) => paused === node && (this.run.at[started] ?? 0) <= at && at <= time)?.[2];
+    return isPaused ? /** @type {const} */ ("paused") : undefined;
+  }
+
+  /**
    * @param {Moment} moment
    * @param {number} node
    * @param {number[]} peers
@@ -57,9 +69,7 @@ export class Cluster {
     const id = peers.indexOf(node);
     const { isUp, role, term, vote, log, covered, commit, applied, cutOffFrom } = run.statesAt(moment)[node];
     const started = this.starts[node].findLast((event) => event <= moment.event) ?? -1;
-    const isPaused = this.pauses.findLast(([at, paused]) => paused === node && (run.at[started] ?? 0) <= at && at <= moment.time)?.[2];
-    /** @type {typeof ROLES[number] | "crashed" | "paused"} */
-    const status = !isUp ? "crashed" : isPaused ? "paused" : ROLES[role];
+    const status = this.faultOf(node, moment) ?? ROLES[role];
     const variables = run.variables.of(node, moment, started);
     /** @param {string} meaning */
     const find = (meaning) => variables.find((variable) => variable.meaning === meaning);
@@ -74,8 +84,8 @@ export class Cluster {
       isScripted: run.file.scripted?.includes(node) ?? false,
       isCutFrom: peers.map((_, peer) => (cutOffFrom & (1 << peer)) !== 0),
       votes: status === "candidate" ? peers.map(hasVoted) : [],
-      timer: status === "follower" || status === "candidate" ? this.remainder(id, find("Timer"), moment.time) : 0,
-      areTimersHeld: this.clockAt(id, moment.time).isHeld,
+      timer: status === "follower" || status === "candidate" ? this.remainder(node, find("Timer"), moment.time) : 0,
+      areTimersHeld: this.clockAt(node, moment.time).isHeld,
       next: perPeer("Next"),
       match: perPeer("Match"),
       entries: isUp && run.variables.isExact(node, WHAT.LOG) ? find("Log") : undefined,
@@ -84,25 +94,25 @@ export class Cluster {
 
   /**
    * A server's own clock, which a scenario can stop or advance.
-   * @param {number} id
+   * @param {number} node
    * @param {number} time
    */
-  clockAt(id, time) {
-    const { at_us = 0, local_us = 0, held = false } = this.run.scenario?.clocks.findLast((one) => one.server === id && one.at_us <= time) ?? {};
+  clockAt(node, time) {
+    const { at_us = 0, local_us = 0, held = false } = this.run.scenario?.clocks.findLast((one) => one.server === node - 1 && one.at_us <= time) ?? {};
     return { now: local_us + (held ? 0 : time - at_us), isHeld: held };
   }
 
   /**
    * The share of a timeout that is left; 0 if it is unknown.
-   * @param {number} id
+   * @param {number} node
    * @param {Variable | undefined} deadline
    * @param {number} time
    */
-  remainder(id, deadline, time) {
+  remainder(node, deadline, time) {
     if (!deadline) return 0;
     const written = this.run.variables.at[deadline.write];
     const timeout = Number(deadline.text.match(/\bt=([\d.]+)/)?.[1]) * 1e6 - written;
-    const elapsed = this.clockAt(id, time).now - this.clockAt(id, written).now;
+    const elapsed = this.clockAt(node, time).now - this.clockAt(node, written).now;
     return elapsed < timeout ? 1 - elapsed / timeout : 0;
   }
 

@@ -14,6 +14,8 @@
  * @property {Group[]} [groups]
  * @property {Stay[]} [stays]
  * @property {{shard: number, messages: number[], operations: number[], moments_us: number[]}} [shard_story]
+ * @property {{steps: number[], attempts: {client: number, number: number, decision: [number, boolean] | null,
+ *   locks: {shard: number, keys: string[], from: number, to: number | null}[]}[]}} [protocol]
  * @property {number[]} [scripted]
  * @property {string[]} texts
  * @property {Record<"at" | "node" | "kind" | "other" | "name" | "text" | "link" | "cause" | "first" | "count", number[]>
@@ -51,7 +53,8 @@
 
 /**
  * @typedef {object} Outcome What `labscenario run` prints.
- * @property {{seed: number, servers: number, clients?: number, duration_us: number, latency_us: number}} header
+ * @property {{seed: number, servers: number, clients?: number, duration_us: number, latency_us: number, stage?: string | null,
+ *   start_us?: number}} header The scenario's times count from `start_us`.
  * @property {string} hash
  * @property {Verdict | null} failure
  * @property {{submit: boolean, restart: boolean, standard_messages: boolean}} supports

@@ -2,10 +2,10 @@
 // display.
 import { KIND, ROLES, nodesOf } from "./file.js";
 /** @import { Group, TraceFile } from "./file.js" */
-/** @import { Moment, Run, ServerState } from "./run.js" */
+/** @import { Moment, Run } from "./run.js" */
 
 /**
- * The names of a group's leaders and crashed servers, and its shards by status.
+ * A group's servers, and its shards by status.
  * @param {Run} run
  * @param {Group} group
  * @param {Moment} moment
@@ -13,8 +13,7 @@ import { KIND, ROLES, nodesOf } from "./file.js";
 export function groupAt(run, group, moment) {
   const { time } = moment;
   const states = run.statesAt(moment);
-  /** @param {(state: ServerState) => boolean} isMeant */
-  const named = (isMeant) => nodesOf(group).filter((node) => isMeant(states[node])).map((node) => run.names[node]);
+  const servers = nodesOf(group).map((node) => ({ node, status: run.cluster.faultOf(node, moment) ?? ROLES[states[node].role] }));
   /** @type {Record<"serves" | "hasFrozen" | "waitsFor", number[]>} */
   const shards = { serves: [], hasFrozen: [], waitsFor: [] };
   /** @param {number | null} step */
@@ -24,7 +23,19 @@ export function groupAt(run, group, moment) {
     shards[isPast(stay.frozen_us) ? "hasFrozen" : isPast(stay.installed_us) ? "serves" : "waitsFor"].push(stay.shard);
   }
   Object.values(shards).forEach((list) => list.sort((one, other) => one - other));
-  return { group, ...shards, leader: named(({ isUp, role }) => isUp && ROLES[role] === "leader"), down: named(({ isUp }) => !isUp) };
+  return { group, ...shards, servers };
+}
+
+/**
+ * The attempts that hold locks.
+ * @param {Run} run
+ * @param {Moment} moment
+ */
+export function attemptsInDoubt(run, { event }) {
+  return (run.file.protocol?.attempts ?? []).flatMap(({ client, number, decision, locks: all }) => {
+    const locks = all.filter(({ from, to }) => from <= event && event < (to ?? Infinity));
+    return locks.length === 0 ? [] : { client, number, locks, isCommit: decision && decision[0] <= event ? decision[1] : undefined };
+  });
 }
 
 /**

@@ -27,7 +27,7 @@ import { compareOrders } from "./hits.js";
  * @property {number} group The position among the run's groups of the one that has that log.
  * @property {number | null} shard The shard that is followed.
  * @property {"story" | "messages" | "events"} tab
- * @property {"cluster" | "diagram"} mode
+ * @property {"shards" | "cluster" | "diagram"} mode
  *
  * @typedef {Readonly<Fields>} Selection
  */
@@ -37,6 +37,9 @@ export const NOTHING_SELECTED = Object.freeze({
   cursor: /** @type {Cursor} */ ({ kind: "time", at: 0 }), event: null, second: null, write: null, node: null, code: null, hitLine: "",
   index: null, group: 0, shard: null, tab: "messages", mode: "cluster",
 });
+
+/** @type {(run: TracedRun) => Selection["mode"][]} The views that a run has. */
+export const modesOf = (run) => (run.groups.length > 0 ? ["shards", "cluster", "diagram"] : run.servers > 0 ? ["cluster", "diagram"] : ["diagram"]);
 
 /**
  * @param {TracedRun} run

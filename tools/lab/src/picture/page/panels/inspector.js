@@ -200,11 +200,14 @@ export class Inspector {
 
   drawGroups() {
     const { page } = this;
-    const { view, state, selection: { shard } } = page;
-    const cards = state.groups.map(({ group, ...lists }) => ({
-      group, isUnfolded: view.unfolded.has(group),
-      fields: Object.entries(lists).filter(([, values]) => values.length > 0),
-    }));
+    const { run, view, state, selection: { shard, mode } } = page;
+    // The cards let a keyboard do what clicks in the diagram do.
+    const cards = (mode === "diagram" ? state.groups : []).map(({ group, servers, ...shards }) => {
+      /** @param {string} wanted */
+      const named = (wanted) => servers.filter(({ status }) => status === wanted).map(({ node }) => run.names[node]);
+      const fields = Object.entries({ ...shards, leader: named("leader"), down: named("crashed") }).filter(([, values]) => values.length > 0);
+      return { group, isUnfolded: view.unfolded.has(group), fields };
+    });
     render(byId("groups"), [page.revision, cards, shard], () => cards.map(({ group, isUnfolded, fields }, place) => {
       /** @param {string | number} value */
       const item = (value) => (typeof value === "string" ? html("span", {}, value) : button(String(value), () => page.dispatch({ type: "shard", shard: value }), {

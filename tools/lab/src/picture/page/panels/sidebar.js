@@ -71,7 +71,9 @@ export class Sidebar {
       ...rows.map(({ event, from, to, kind, isReply, status }) => {
         const summary = html("button", { type: "button", class: "item", click: () => page.dispatch({ type: "message", event }) },
           html("i", { class: isReply ? "dot reply" : "dot", "--colour": messageColour(kind) }),
-          html("b", {}, `${run.names[from]} → ${run.names[to]} `), run.labelOf(event), html("small", {}, status === "moving" ? "" : words[status]));
+          html("b", {}, `${run.names[from]} → ${run.names[to]} `),
+          // Lab 4's replies look alike.
+          isReply && to > run.servers && run.groups.length > 0 ? `${run.nameOf(event)}: ` : "", run.labelOf(event), html("small", {}, status === "moving" ? "" : words[status]));
         if (event !== sent) return html("li", {}, summary);
         const source = run.variables.locations.get(event) ? button(words.source, () => page.dispatch({ type: "codeOfEvent", event }), { class: "link" }) : "";
         return html("li", { "aria-current": "true" }, summary, html("code", {}, run.textOf(event)),

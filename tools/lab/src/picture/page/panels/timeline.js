@@ -33,7 +33,8 @@ export class Timeline {
   draw() {
     const { page } = this;
     const { run, view, time, player: { isPlaying }, selection: { mode } } = page;
-    if (mode !== this.mode) field("unit").value = mode === "cluster" ? "round" : "event";
+    if (mode !== this.mode) field("unit").value = { shards: run.file.protocol ? "protocol" : "event", cluster: "round", diagram: "event" }[mode];
+    byId("protocolUnit").hidden = !run.file.protocol;
     this.mode = mode;
     const clock = run.file.run.counts_lines ? view.timeInWords(time) : seconds(time);
     const [from, to] = [view.from, view.to].map((place) => this.x(Math.min(Math.max(view.scale.time(place), 0), run.end)));

@@ -1,0 +1,59 @@
+// The buttons for a client or a controller of lab 4. A stage offers only the calls and the faults that its chapter has.
+import { button, html } from "../../lab/src/picture/page/dom.js";
+import { playWords } from "./words.js";
+/** @import { Client } from "../../lab/src/picture/page/model/clients.js" */
+/** @import { Controls } from "./controls.js" */
+
+/** @param {Client} caller */
+export const isController = ({ name }) => name.startsWith("K");
+
+export class CallerControls {
+  keys = html("input", { "aria-label": playWords.keysOfTransaction, value: "k0 k7", maxlength: 60, size: 8 });
+
+  /** @param {Controls} controls */
+  constructor(controls) {
+    this.controls = controls;
+  }
+
+  /**
+   * @param {Client} caller
+   * @param {string} stage Such as `4E`.
+   * @param {string[]} groups
+   */
+  rows(caller, stage, groups) {
+    const { name, status } = caller;
+    const { controls } = this;
+    const isDown = status === "crashed";
+    const hasMigrations = stage !== "4D" && stage !== "4E";
+    if (isController(caller) && !(hasMigrations && (stage > "4B" || name === "K0"))) return [html("p", { class: "hint" }, playWords.idleController)];
+    const calls = isController(caller) ? this.changes(name, stage, groups) : stage >= "4D" ? this.transactions(name) : "";
+    const mayCrash = stage >= (isController(caller) ? "4C" : "4E");
+    return [isDown ? "" : calls, html("div", { class: "row" },
+      !mayCrash ? "" : isDown ? controls.fault(name, playWords.restart, "restart", "c") : controls.fault(name, playWords.crash, "crash", "c"),
+      status === "paused" ? controls.fault(name, playWords.resume, "resume", "p") : controls.fault(name, playWords.pause, "pause", "p", isDown))];
+  }
+
+  /**
+   * @param {string} name
+   * @param {string} stage
+   * @param {string[]} groups
+   */
+  changes(name, stage, groups) {
+    const subsets = Array.from({ length: 2 ** groups.length - 1 }, (_, bits) => groups.filter((_, place) => ((bits + 1) >> place) & 1).join(" "));
+    return html("div", { class: "row" }, html("span", { class: "hint" }, playWords.changeTo),
+      ...subsets.map((among) => this.controls.button(among, `change ${name} ${among}`, { class: "primary", "aria-label": `${playWords.changeTo} ${among}` })),
+      stage > "4B" ? this.controls.button(playWords.recover, `recover ${name}`) : "");
+  }
+
+  /** @param {string} name */
+  transactions(name) {
+    /** @type {(label: string, verb: string) => HTMLElement} */
+    const start = (label, verb) => button(label, () => {
+      const keys = this.keys.value.match(/\S+/g) ?? ["k0", "k7"];
+      this.controls.session.act(() => `transact ${name} ${keys.map((key) => `${verb} ${JSON.stringify(key)}`).join(" ")}`);
+    }, { class: "primary" });
+    return html("div", { class: "stack" },
+      html("div", { class: "row" }, html("span", { class: "hint" }, playWords.keysOfTransaction), this.keys),
+      html("div", { class: "row" }, start(playWords.appendToAll, "append"), start(playWords.getAll, "get")));
+  }
+}
