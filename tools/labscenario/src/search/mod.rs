@@ -306,7 +306,7 @@ impl Explorer<'_> {
             skipped.map(|pass| format!("all runs with {}\n            ", report::name_pass(pass))),
         );
         let others = match self.stage.in_lab_4() {
-            Some(_) => "stalls, faults within a group",
+            Some(_) => "other pairs of faults, stalls, faults within a group",
             None => "stalls together with other faults",
         };
         let untested = format!("  untested  {skipped}longer runs, more faults, {others}");

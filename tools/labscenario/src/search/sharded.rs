@@ -18,6 +18,9 @@ const SHARDS_IN_USE: [usize; 2] = [0, 7];
 /// Small enough for a snapshot after each entry or two.
 const SNAPSHOT_LIMIT: usize = 64;
 
+/// How long before the next calls a late message arrives.
+const ARRIVAL: Duration = Duration::from_millis(30);
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ShardWorkload {
     /// A shard migrates under appends and gets.
@@ -26,7 +29,9 @@ pub(super) enum ShardWorkload {
     Return,
     /// Two transactions write the same keys.
     Conflict,
-    /// So do these, while a participant migrates.
+    /// One client runs transactions that commit or abort, while the other reads their keys.
+    Reader,
+    /// Two transactions write the same keys, while a participant migrates.
     MovingParticipant,
     /// The same for the other participant. Either may be the primary.
     OtherParticipant,
@@ -41,6 +46,7 @@ impl ShardWorkload {
             ShardWorkload::Migration => "a migration",
             ShardWorkload::Return => "a shard that returns",
             ShardWorkload::Conflict => "two transactions",
+            ShardWorkload::Reader => "a reader",
             ShardWorkload::MovingParticipant => "a migration of shard 7",
             ShardWorkload::OtherParticipant => "a migration of shard 0",
         }
@@ -55,7 +61,7 @@ impl ShardWorkload {
         let owners = match self {
             ShardWorkload::Migration | ShardWorkload::MovingParticipant => "YYYYYYYX",
             ShardWorkload::Return => "XXXXXXXY",
-            ShardWorkload::Conflict => "XXXXYYYY",
+            ShardWorkload::Conflict | ShardWorkload::Reader => "XXXXYYYY",
             ShardWorkload::OtherParticipant => "XYYYYYYY",
         };
         // The tests of 4D and 4E take none.
@@ -74,25 +80,29 @@ impl ShardWorkload {
     }
 
     fn script(self, stage: ShardStage) -> Script {
-        let append = |client, key: &str| Action::Invoke(client, key.into(), Operation::AppendUnique);
-        let get = |client, key: &str| Action::Invoke(client, key.into(), Operation::Get);
-        let transact = |client, parts: [(&str, Operation); 2]| {
-            Action::Transact(client, parts.map(|(key, operation)| (key.into(), operation)).into())
+        use Operation::{AppendUnique, Expect, Get};
+        let append = |client, key: &str| Action::Invoke(client, key.into(), AppendUnique);
+        let get = |client, key: &str| Action::Invoke(client, key.into(), Get);
+        let transact = |client, parts: &[(&str, Operation)]| {
+            Action::Transact(
+                client,
+                parts.iter().map(|(key, operation)| (key.to_string(), operation.clone())).collect(),
+            )
         };
-        let write =
-            |client| transact(client, [("k0", Operation::AppendUnique), ("k7", Operation::AppendUnique)]);
-        let update = |client| transact(client, [("k7", Operation::AppendUnique), ("k0", Operation::Get)]);
-        let read = |client| transact(client, [("k0", Operation::Get), ("k7", Operation::Get)]);
-        let mismatch = transact(0, [("k0", Operation::AppendUnique), ("k7", Operation::Expect("x".into()))]);
+        let write = |client| transact(client, &[("k0", AppendUnique), ("k7", AppendUnique)]);
+        let update = |client| transact(client, &[("k7", AppendUnique), ("k0", Get)]);
+        let read = |client| transact(client, &[("k7", Get), ("k0", Get)]);
+        // No key ever has this value.
+        let mismatch = |client| transact(client, &[("k0", AppendUnique), ("k7", Expect("x".into()))]);
         // From 4C on, the next change is another controller's, which may find the first unfinished.
         let other = usize::from(stage >= ShardStage::Controllers);
         // A lost message is retried after 500 ms, and thus after the next call.
         match self {
             ShardWorkload::Migration => vec![
-                (0, vec![append(0, "k7"), get(1, "k7")]),
+                (0, vec![append(0, "k7"), append(0, "k0"), get(1, "k7")]),
                 (200, vec![Action::Change(0, vec![Y]), append(1, "k7")]),
                 (400, vec![Action::Change(other, vec![Y]), append(1, "k7"), get(1, "k7")]),
-                (900, vec![get(0, "k7"), append(0, "k7")]),
+                (900, vec![get(0, "k7"), append(0, "k7"), get(0, "k0")]),
                 (1_000, vec![Action::Finish]),
             ],
             ShardWorkload::Return => vec![
@@ -106,13 +116,32 @@ impl ShardWorkload {
             ShardWorkload::Conflict => vec![
                 (0, vec![write(0), update(1)]),
                 (300, vec![append(1, "k0"), get(1, "k7"), read(1)]),
-                (1_200, vec![mismatch, write(0)]),
+                (1_200, vec![mismatch(0), write(0)]),
                 (1_500, vec![read(1)]),
                 (1_600, vec![Action::Finish]),
+            ],
+            ShardWorkload::Reader => vec![
+                (0, vec![write(0)]),
+                (
+                    200,
+                    vec![
+                        get(1, "k0"),
+                        transact(1, &[("k7", Expect("x".into()))]),
+                        get(1, "k7"),
+                        get(1, "k0"),
+                    ],
+                ),
+                (900, vec![mismatch(0), transact(0, &[("k7", AppendUnique)])]),
+                (1_100, vec![get(1, "k0"), append(1, "k7"), read(1)]),
+                (2_000, vec![get(0, "k7")]),
+                (2_100, vec![Action::Finish]),
             ],
             ShardWorkload::MovingParticipant | ShardWorkload::OtherParticipant => vec![
                 (0, vec![write(0)]),
                 (200, vec![Action::Change(0, vec![Y])]),
+                // A late message can thus arrive during the migration.
+                (255, Vec::new()),
+                (265, Vec::new()),
                 (400, vec![update(1), read(1)]),
                 (1_400, vec![write(0)]),
                 (1_600, vec![Action::Finish]),
@@ -149,9 +178,6 @@ impl ShardWorkload {
     }
 }
 
-/// How long before the next calls a late message arrives.
-const ARRIVAL: Duration = Duration::from_millis(30);
-
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct ShardFault {
     message: ProtocolMessage,
@@ -174,9 +200,11 @@ enum Effect {
 }
 
 impl ShardFault {
-    /// True for the faults that only interrupt a call, in the run's first second. There are few enough to run each pair.
+    /// True if it keeps a reply from its caller, in the run's first second. There are few enough to run each pair.
     pub(super) fn is_interruption(self) -> bool {
-        matches!(self.effect, Effect::Lose | Effect::RestartCaller) && self.sent < Duration::from_secs(1)
+        matches!(self.effect, Effect::Lose | Effect::RestartCaller)
+            && self.message.is_reply
+            && self.sent < Duration::from_secs(1)
     }
 
     pub(super) fn steps(self) -> Vec<Step> {

@@ -34,7 +34,7 @@ pub(super) enum Kind {
     Stall,
     /// Any fault at a message of a migration or a commit.
     Protocol,
-    /// Such a message is lost, or its caller crashes.
+    /// Such a reply is lost, or its caller crashes.
     Interruption,
 }
 
@@ -80,7 +80,7 @@ fn sharded_passes(stage: ShardStage) -> Vec<Pass> {
         ShardStage::Migrations | ShardStage::Controllers => {
             &[ShardWorkload::Migration, ShardWorkload::Return]
         }
-        ShardStage::Transactions | ShardStage::Recovery => &[ShardWorkload::Conflict],
+        ShardStage::Transactions | ShardStage::Recovery => &[ShardWorkload::Conflict, ShardWorkload::Reader],
         ShardStage::MovingTransactions => {
             &[ShardWorkload::MovingParticipant, ShardWorkload::OtherParticipant]
         }
