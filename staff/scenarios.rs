@@ -1,4 +1,4 @@
-//! Tests of `labscenario` that need a working Raft and service.
+//! Tests of `labscenario` that need a working Raft, service and sharded store.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -316,6 +316,49 @@ fn an_append_whose_reply_is_lost_is_retried_and_executed_once() {
     assert!(execution.sites.iter().any(|(_, site)| is_retry(site)));
     assert!(results(&execution)[1].ends_with(r#"-> "apples,""#));
     assert_eq!((&execution.outcomes[2].nodes, &execution.outcomes[2].servers), (&vec![1, 4], &vec![0]));
+}
+
+#[test]
+fn another_client_commits_the_attempt_of_a_coordinator_that_died_after_its_decision() {
+    let mut scenario: Scenario =
+        include_str!("../handouts/scenarios/coordinator-dies.scenario").parse().unwrap();
+    for seed in 1..=5 {
+        scenario.seed = seed;
+        let execution = run(&scenario, Recording::Details);
+        assert_eq!(reasons(&execution).concat(), "");
+        assert!(results(&execution).iter().any(|text| text.ends_with(r#"-> ["x 0 1 y", "x 0 2 y"]"#)));
+    }
+}
+
+#[test]
+fn a_sharded_store_takes_the_faults_of_a_cluster_and_skips_impossible_ones() {
+    let (lines, expected): (Vec<&str>, Vec<&str>) = [
+        ("stage 4f\ngroups 3\nlimit 100\nat 0s change K0 X Z", ""),
+        ("at 0s transact C0 append \"k0\" expect \"k4\" \"no\"", ""),
+        ("at 0s isolate Y.leader", ""),
+        ("at 0s after Z0 saves restart Z0", ""),
+        ("at 0s pause X1", ""),
+        ("at 0s resume X2", "X2 is not paused"),
+        ("at 0s crash C1", ""),
+        ("at 0s get C1 \"k0\"", "C1 is down"),
+        ("at 0s deliver held", "no message is held"),
+        ("at 0s after K1 sends Freeze drop it", "no such message was sent"),
+        ("at 1s crash K0", ""),
+        ("at 1s restart C1", ""),
+        ("at 1s pause C1", ""),
+        ("at 1s append C1 \"k4\"", ""),
+        ("at 2s timeout Z.leader", "is itself the leader"),
+        ("at 3s finish", ""),
+    ]
+    .into_iter()
+    .unzip();
+    let execution = run(&parse(&lines.join("\n")), Recording::Off);
+    for (reason, expected) in reasons(&execution).into_iter().zip(expected) {
+        assert!(
+            reason.ends_with(expected) && reason.is_empty() == expected.is_empty(),
+            "{reason}: {expected}"
+        );
+    }
 }
 
 #[test]

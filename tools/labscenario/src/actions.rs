@@ -60,7 +60,7 @@ impl Injector {
             Action::Crash(server) => self.crash(server),
             Action::Restart(server) => {
                 self.crash(server);
-                self.on_server(server, |cluster, id| _ = cluster.start1(id));
+                self.on_server(server, |cluster, id| cluster.start1(id));
             }
             Action::Pause(server) => self.on_server(server, |cluster, id| cluster.pause(id)),
             Action::Resume(server) => self.on_server(server, |cluster, id| cluster.resume(id)),
