@@ -348,7 +348,7 @@ fn a_sharded_store_takes_the_faults_of_a_cluster_and_skips_impossible_ones() {
         ("at 1s pause C1", ""),
         ("at 1s append C1 \"k4\"", ""),
         ("at 2s timeout Z.leader", "is itself the leader"),
-        ("at 3s finish", ""),
+        ("at 2.5s finish", ""),
     ]
     .into_iter()
     .unzip();

@@ -208,7 +208,7 @@ fn saving_rebuilds_and_a_compiler_error_keeps_the_last_build() {
 }
 
 #[test]
-fn lab_3_is_built_only_for_a_scenario_with_clients() {
+fn labs_3_and_4_are_built_only_for_a_scenario_that_runs_them() {
     let server = Server::start("// raft");
     let lab_3 = server.kit.path().join("labkv/src/server.rs");
     disk::write(&lab_3, "// broken").unwrap();
@@ -217,6 +217,8 @@ fn lab_3_is_built_only_for_a_scenario_with_clients() {
     assert_eq!(server.json("build")["errors"], Value::Null);
     disk::write(&lab_3, "// kv").unwrap();
     assert_eq!(server.post("run", "clients 1").1, r#"{"trace":"// raft// kv"}"#);
+    disk::write(&server.kit.path().join("labshard/src/shards.rs"), "// shard").unwrap();
+    assert_eq!(server.post("run", "stage 4b").1, r#"{"trace":"// raft// kv// shard"}"#);
 }
 
 #[test]
