@@ -31,7 +31,8 @@ pub(crate) fn time_out(
     if is_leader(cluster, id) {
         return Err(Skip::IsLeader(name));
     }
-    let (world, node) = (cluster.world(), node_of(number));
+    let world = cluster.world();
+    let node = node_of(number);
     world.note_of(node, "its clock jumps to its election timeout");
     let was_held = world.is_clock_stopped(node);
     world.stop_clock(node);
@@ -43,8 +44,10 @@ pub(crate) fn time_out(
 }
 
 fn fire_until_election(cluster: &Cluster, events: &Events, id: ServerId, number: usize) -> bool {
-    let (world, node) = (cluster.world(), node_of(number));
-    let (requests, end) = (events.vote_requests(number), world.local_time(node) + ADVANCE_MAX);
+    let world = cluster.world();
+    let node = node_of(number);
+    let requests = events.vote_requests(number);
+    let end = world.local_time(node) + ADVANCE_MAX;
     for _ in 0..TIMERS_MAX {
         world.wait_until_idle();
         // A trigger may crash the candidate at its save, and a single server needs no votes.
