@@ -115,7 +115,7 @@ pub(super) struct Vitals {
     seed: u64,
     pulse: Arc<ProgressCounter>,
     suspicion: AtomicU8,
-    /// Set by the watchdog, and cleared by whoever goes on to report the loop.
+    /// Set by the watchdog, and cleared by the thread that reports the loop.
     pub(super) is_asked_for_loop: AtomicBool,
     cpu_limit: Duration,
     #[cfg(target_os = "linux")]

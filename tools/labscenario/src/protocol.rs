@@ -62,7 +62,10 @@ impl Protocol {
             }
             ServiceMessage::Reply(reply) => !matches!(reply, Reply::WrongLeader | Reply::NotHere),
         };
-        let request = self.requests.get(&sent.call).filter(|_| is_effective)?;
+        if !is_effective {
+            return None;
+        }
+        let request = self.requests.get(&sent.call)?;
         let message = ProtocolMessage { caller, kind, is_reply, shard: request.shard };
         Some(Recognized {
             message,

@@ -171,7 +171,9 @@ impl ShardWorkload {
         if stage >= crashes_from {
             effects.push(Effect::RestartCaller);
         }
-        if let Some(group) = group.filter(|_| message.is_reply) {
+        if message.is_reply
+            && let Some(group) = group
+        {
             effects.push(Effect::RestartGroup(group));
         }
         effects.into_iter().map(|effect| ShardFault { message, armed, sent, effect }).collect()

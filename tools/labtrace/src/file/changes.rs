@@ -283,7 +283,8 @@ impl Replay<'_> {
         }
         let change = match &mut real.log {
             Some(log) => log.take_change(),
-            None => seen.filter(|_| source == Source::Event).and_then(|seen| seen.log.change()),
+            None if source == Source::Event => seen.and_then(|seen| seen.log.change()),
+            None => None,
         };
         if let Some((first, terms)) = change {
             self.changes.add_log(distance(), node, first, terms);

@@ -52,7 +52,10 @@ fn of_script(trace: &Trace) -> Vec<Operation> {
     let mut of_call = BTreeMap::new();
     let mut refused = BTreeMap::new();
     for (place, event) in trace.events.iter().enumerate() {
-        let Some(id) = trace.request_id(place).filter(|_| !trace.is_server(event.node)) else { continue };
+        if trace.is_server(event.node) {
+            continue;
+        }
+        let Some(id) = trace.request_id(place) else { continue };
         let sent = trace.send_event(place);
         let Some(call) = trace.events[sent].message().map(|message| message.call) else { continue };
         let text = &trace.requests.list[id].text;
