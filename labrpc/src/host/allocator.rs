@@ -162,7 +162,7 @@ unsafe impl GlobalAlloc for Metered {
     #[inline(never)]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         Meter::add(layout.size() as isize);
-        unsafe { System.alloc(layout) }
+        Meter::granted(unsafe { System.alloc(layout) })
     }
 
     #[inline(never)]
@@ -173,12 +173,12 @@ unsafe impl GlobalAlloc for Metered {
 
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
         Meter::add(layout.size() as isize);
-        unsafe { System.alloc_zeroed(layout) }
+        Meter::granted(unsafe { System.alloc_zeroed(layout) })
     }
 
     unsafe fn realloc(&self, block: *mut u8, layout: Layout, new_size: usize) -> *mut u8 {
         Meter::add(new_size as isize - layout.size() as isize);
-        unsafe { System.realloc(block, layout, new_size) }
+        Meter::granted(unsafe { System.realloc(block, layout, new_size) })
     }
 }
 

@@ -11,6 +11,7 @@ use super::watchdog::{Vitals, end_process, is_ending};
 use crate::failure::Failure;
 use crate::ids::NodeId;
 use crate::limits::Overrun;
+use crate::shortage::note_refused_memory;
 use crate::sim::here;
 
 pub(crate) struct Meter {
@@ -44,6 +45,15 @@ impl Meter {
                 meter.exceeded();
             }
         });
+    }
+
+    /// Passes on the system allocator's result. A refusal within the run's limit is the machine's fault.
+    #[inline]
+    pub(super) fn granted(block: *mut u8) -> *mut u8 {
+        if block.is_null() && METER.with(|meter| meter.held.get() <= meter.limit.get()) {
+            note_refused_memory();
+        }
+        block
     }
 
     /// Returns if the allocation is the test's or the kernel's. The next one on another node then ends the run.

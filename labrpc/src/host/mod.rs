@@ -17,6 +17,8 @@ mod macos;
 mod meter;
 #[cfg(target_os = "linux")]
 mod os_thread;
+#[cfg(unix)]
+mod output;
 mod parent;
 #[cfg(any(target_os = "linux", target_os = "macos"))]
 mod posix;

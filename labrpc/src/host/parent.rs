@@ -2,6 +2,8 @@
 
 use std::{env, process, thread};
 
+use crate::shortage::expect_thread;
+
 /// The environment variable in which a command passes its process ID to a direct child.
 pub const PARENT_VARIABLE: &str = "LAB_PARENT";
 
@@ -10,11 +12,11 @@ pub const PARENT_VARIABLE: &str = "LAB_PARENT";
 /// Without [`PARENT_VARIABLE`], this misses a parent that has already ended, and does nothing on Windows.
 pub fn exit_with_parent() {
     let parent = env::var(PARENT_VARIABLE).ok().and_then(|id| id.parse().ok());
-    thread::spawn(move || {
+    expect_thread(thread::Builder::new().spawn(move || {
         if wait_for_exit(parent) {
             process::exit(1);
         }
-    });
+    }));
 }
 
 /// Unix has no portable notification, but it gives an orphan another parent.

@@ -12,6 +12,8 @@
 //! Windows has the first of these checks. Otherwise, outside Linux, a simulation is stuck once it has not called into
 //! labrpc for 15 seconds of real time, by default. There, `forbidden.rs` detects real-time waits.
 //!
+//! On every platform, a simulation that waits for its output to be read, as after Ctrl-Z, is not stuck.
+//!
 //! A stuck thread cannot be unwound, so the watchdog terminates the process. The report goes to the hook set with
 //! [`on_fatal`].
 
@@ -28,6 +30,7 @@ use crate::config::Config;
 use crate::failure::{Cause, Failure};
 use crate::kernel::{Kernel, ProgressCounter};
 use crate::location::Place;
+use crate::shortage::expect_thread;
 
 /// The interval between watchdog checks.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -187,7 +190,7 @@ fn start() {
     static STARTED: Once = Once::new();
     STARTED.call_once(|| {
         let thread = std::thread::Builder::new().name("watchdog".into());
-        thread.spawn(platform::watch).expect("the operating system can start one more thread");
+        expect_thread(thread.spawn(platform::watch));
     });
 }
 
@@ -218,6 +221,17 @@ mod platform {
         None
     }
 
+    /// Simulated code has no I/O but its output.
+    #[cfg(windows)]
+    fn waits_for_reader(vitals: &Vitals) -> bool {
+        vitals.thread.is_io_pending()
+    }
+
+    #[cfg(not(windows))]
+    fn waits_for_reader(_: &Vitals) -> bool {
+        crate::host::output::is_full()
+    }
+
     /// Observations of a simulation since its progress count last changed.
     struct Sample {
         vitals: Arc<Vitals>,
@@ -232,7 +246,10 @@ mod platform {
         fn take(vitals: Arc<Vitals>, earlier: &[Sample]) -> Sample {
             let (beats, cpu) = (vitals.pulse.beats(), cpu_time(&vitals));
             let last = earlier.iter().find(|last| Arc::ptr_eq(&last.vitals, &vitals) && last.beats == beats);
-            let idle = last.filter(|last| last.cpu == cpu).map_or(0, |last| last.idle + 1);
+            let idle = match last {
+                Some(last) if last.cpu == cpu => last.idle + u32::from(!waits_for_reader(&vitals)),
+                _ => 0,
+            };
             Sample { vitals, beats, cpu_then: last.map_or(cpu, |last| last.cpu_then), cpu, idle }
         }
     }
@@ -272,6 +289,7 @@ mod platform {
 
     use super::{ASLEEP_LOOKS, LOOK_EVERY, REPORT_WITHIN, Suspicion, Vitals, WATCHED, end_process};
     use crate::failure::{Cause, Failure};
+    use crate::host::output;
     use crate::location::Place;
 
     /// Observations of a simulation.
@@ -307,12 +325,12 @@ mod platform {
         let fresh =
             Sample { steps, cpu_then: cpu, cpu_last: cpu, asleep: 0, virtual_then: now, asleep_in_all: 0 };
         let seen = looks.entry(id).or_insert(fresh);
-        let was_asleep = is_asleep && cpu == seen.cpu_last;
+        let was_asleep = is_asleep && cpu == seen.cpu_last && !output::is_full();
         seen.cpu_last = cpu;
         if now.saturating_sub(seen.virtual_then) >= LOOK_EVERY * seen.asleep_in_all {
             (seen.virtual_then, seen.asleep_in_all) = (now, 0);
         }
-        seen.asleep_in_all += u32::from(was_asleep && !is_writing(id));
+        seen.asleep_in_all += u32::from(was_asleep);
         if seen.steps != steps {
             (seen.steps, seen.cpu_then, seen.asleep) = (steps, cpu, 0);
         } else {
@@ -335,14 +353,6 @@ mod platform {
         let ticks: u64 = fields.get(11)?.parse::<u64>().ok()? + fields.get(12)?.parse::<u64>().ok()?;
         // Linux counts these in hundredths of a second on every platform that Rust supports.
         Some((Duration::from_millis(ticks * 10), *fields.first()? == "S"))
-    }
-
-    /// Returns true if a thread may be waiting for its output to be read. On a busy machine, such a wait can be long
-    /// and does not indicate a bug.
-    fn is_writing(id: i32) -> bool {
-        let call = fs::read_to_string(format!("/proc/self/task/{id}/syscall")).unwrap_or_default();
-        let number = call.split_whitespace().next().and_then(|number| number.parse::<libc::c_long>().ok());
-        number.is_none_or(|number| [libc::SYS_write, libc::SYS_writev].contains(&number))
     }
 
     /// Signals the thread to report its location, which only that thread can determine. Does not return.

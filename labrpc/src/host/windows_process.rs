@@ -1,4 +1,4 @@
-//! Asks Windows for a thread's CPU time, and waits for the end of a process.
+//! Asks Windows for a thread's CPU time and pending I/O, and waits for the end of a process.
 
 #![allow(unsafe_code)]
 
@@ -17,6 +17,7 @@ unsafe extern "system" {
     safe fn OpenProcess(access: u32, inherit: i32, id: u32) -> HandleOrNull;
     safe fn OpenThread(access: u32, inherit: i32, id: u32) -> HandleOrNull;
     fn WaitForSingleObject(handle: RawHandle, milliseconds: u32) -> u32;
+    fn GetThreadIOPendingFlag(thread: RawHandle, is_pending: &mut i32) -> i32;
     fn GetThreadTimes(
         thread: RawHandle,
         created: &mut FileTime,
@@ -26,14 +27,22 @@ unsafe extern "system" {
     ) -> i32;
 }
 
-/// An OS thread whose CPU time another thread can read.
+/// An OS thread whose state another thread can read.
 #[derive(Debug)]
 pub(super) struct OsThread(Option<OwnedHandle>);
 
 impl OsThread {
     pub(super) fn current() -> OsThread {
-        const THREAD_QUERY_LIMITED_INFORMATION: u32 = 0x800;
-        OsThread(OpenThread(THREAD_QUERY_LIMITED_INFORMATION, 0, GetCurrentThreadId()).try_into().ok())
+        const THREAD_QUERY_INFORMATION: u32 = 0x40;
+        OsThread(OpenThread(THREAD_QUERY_INFORMATION, 0, GetCurrentThreadId()).try_into().ok())
+    }
+
+    pub(super) fn is_io_pending(&self) -> bool {
+        let Some(thread) = &self.0 else { return false };
+        let mut is_pending = 0;
+        // SAFETY: the handle is open.
+        let result = unsafe { GetThreadIOPendingFlag(thread.as_raw_handle(), &mut is_pending) };
+        result != 0 && is_pending != 0
     }
 
     pub(super) fn cpu_time(&self) -> Option<Duration> {

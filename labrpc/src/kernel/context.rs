@@ -14,6 +14,7 @@ use corosensei::{Coroutine, CoroutineResult, Yielder};
 use parking_lot::Mutex;
 
 use crate::constants::STACK_BYTES;
+use crate::shortage::note_refused_memory;
 
 /// The command passed to a thread when it is resumed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -178,7 +179,8 @@ impl StackPool {
             pool.extend(idle.drain(stay..));
         }
         pool.pop().unwrap_or_else(|| {
-            DefaultStack::new(STACK_BYTES).expect("cannot allocate a stack for another thread")
+            let stack = DefaultStack::new(STACK_BYTES).inspect_err(|_| note_refused_memory());
+            stack.expect("cannot allocate a stack for another thread")
         })
     }
 

@@ -18,6 +18,7 @@ use crate::ids::NodeId;
 use crate::kernel::{ThreadName, install_panic_hook};
 use crate::limits::{Limits, Overrun};
 use crate::record::Trace;
+use crate::shortage::expect_thread;
 use crate::thread_info::ThreadPanic;
 use crate::warning::Warning;
 
@@ -112,7 +113,7 @@ pub(super) fn run_on_new_thread<T: Send + 'static>(
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().name("simulation".into());
         let spawned = thread.spawn_scoped(scope, || run_here(config, limits, test));
-        let joined = spawned.expect("the operating system can start one more thread").join();
+        let joined = expect_thread(spawned).join();
         joined.unwrap_or_else(|payload| std::panic::resume_unwind(payload))
     })
 }

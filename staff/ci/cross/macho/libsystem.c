@@ -335,7 +335,7 @@ static const char *const FORWARDED[] = {
     "_Unwind_RaiseException", "_Unwind_Resume", "_Unwind_SetGR", "_Unwind_SetIP", "abort", "calloc", "ceil", "floor",
     "fmod", "free", "getcwd", "getenv", "getpid", "getppid", "isatty", "lseek", "malloc", "memcmp", "memcpy",
     "memmove", "memset", "mprotect", "munmap", "nanosleep", "poll", "posix_memalign", "pthread_attr_destroy",
-    "pthread_attr_init", "pthread_attr_setstacksize", "pthread_detach", "pthread_join", "pthread_self", "read",
+    "poll", "pthread_attr_init", "pthread_attr_setstacksize", "pthread_detach", "pthread_join", "pthread_self", "read",
     "realloc", "round", "sched_yield", "strlen", "write", "writev",
 };
 
