@@ -72,7 +72,7 @@ fn tests_of(catalog: &Catalog, stage: &Stage) -> String {
             "
     #[test]
     fn {name}() {{
-        {module}::{name}(harness::Graded::new({line:?}){setup});
+        harness::Graded::new({line:?}){setup}.pass_to({module}::{name});
     }}
 "
         );

@@ -10,7 +10,9 @@ pub enum Owner {
     Student,
     /// Other code under test, such as the staff's solution, a variant, a known bug or an experiment.
     Staff,
-    /// A test, or a library that panics on invalid arguments: std, labrpc's facade, or a lab's contract.
+    /// A graded test.
+    Test,
+    /// A library that panics on invalid arguments: std, labrpc's facade, or a lab's contract.
     Provided,
     /// The kit's machinery, in which a panic is a bug of the kit, whatever a server does.
     Kit,
@@ -29,7 +31,8 @@ impl Owner {
         match Vec::from_iter(path.split('/'))[..] {
             ["labrpc", "src", folder, _, ..] if SIMULATOR.contains(&folder) => Owner::Kit,
             ["tests", "harness", ..] | ["tools", ..] => Owner::Kit,
-            ["" | "labrpc" | "tests", ..] | [_, "tests", ..] => Owner::Provided,
+            ["" | "labrpc", ..] => Owner::Provided,
+            ["tests", ..] | [_, "tests", ..] | ["staff", "hidden", ..] => Owner::Test,
             ["library", "alloc" | "core" | "std", "src", ..] => Owner::Provided,
             [drive, ..] if drive.ends_with(':') => Owner::Provided,
             _ if labs.iter().any(|lab| is_of_module(path, &lab.package)) => Owner::Provided,
@@ -70,7 +73,9 @@ mod tests {
             ("labraft/src/lib.rs", Owner::Provided),
             ("labraft/src/raft_old.rs", Owner::Provided),
             ("course/paxos/src/messages.rs", Owner::Provided),
-            ("labshard/tests/shard_4a/main.rs", Owner::Provided),
+            ("labshard/tests/shard_4a/main.rs", Owner::Test),
+            ("tests/raft_2a/rules.rs", Owner::Test),
+            ("staff/hidden/exam.rs", Owner::Test),
             ("labrpc/src/rng.rs", Owner::Provided),
             ("/rustc/1/library/core/src/num.rs", Owner::Provided),
             ("library/core/src/num.rs", Owner::Provided),

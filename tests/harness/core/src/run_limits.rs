@@ -7,6 +7,8 @@ use labrpc::limits::Limits;
 
 use crate::limits::{EXTENSION_MAX, MEMORY_MAX_MB, WORK_BASE, WORK_PER_OPERATION, WORK_PER_SECOND};
 
+const _: () = assert!(MEMORY_MAX_MB < labgrading::parallelism::PROCESS_MB_MAX);
+
 /// The factor by which the code must stay below each limit. `cargo lab bugs` sets it for correct designs.
 static HEADROOM: LazyLock<u32> = LazyLock::new(|| {
     std::env::var("LAB_HEADROOM").ok().and_then(|factor| factor.parse().ok()).unwrap_or(1).max(1)

@@ -9,7 +9,7 @@ use labgrading::{Catalog, Lab, Owner};
 pub(crate) enum Part {
     /// See [`Owner::Kit`].
     Kit,
-    /// See [`Owner::Provided`].
+    /// See [`Owner::Test`] and [`Owner::Provided`].
     Provided,
     /// The student's Raft.
     Raft,

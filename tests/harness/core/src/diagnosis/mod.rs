@@ -16,7 +16,7 @@ mod shrink;
 use std::iter;
 
 use labgrading::format_ranges;
-use labgrading::{FailureReport, Outcome};
+use labgrading::{FailureReport, Outcome, Test};
 use labrpc::{Config, is_std_seeded};
 use labtrace::TraceFile;
 use labtrace::analysis::Analysis;
@@ -86,6 +86,18 @@ pub(crate) struct Explained {
 impl Explained {
     pub(crate) fn passed() -> Explained {
         Explained { outcome: Outcome::Passed, report: None, trace: None }
+    }
+
+    /// The failure of a test that has panicked outside its runs, so that there is no seed to replay.
+    pub(crate) fn outside_runs(test: &Test, violation: &Violation) -> Explained {
+        let mut text = format!("FAIL {}  ({})\n", test.id, violation.rule.class);
+        for line in violation.seen.lines() {
+            text += &format!("  {line}\n");
+        }
+        if violation.rule == rule::KIT {
+            text += &format!("  {}\n", kit_panics::NOT_YOUR_BUG);
+        }
+        Explained::failed(violation, Report::from_text(&text))
     }
 
     fn failed(violation: &Violation, report: Report) -> Explained {

@@ -12,7 +12,7 @@ pub(crate) mod kit_panics;
 pub(crate) mod medians;
 pub(crate) mod run;
 pub(crate) mod scenario;
-mod simulator_failure;
+pub(crate) mod simulator_failure;
 mod unwritten;
 
 use std::collections::BTreeMap;
@@ -22,6 +22,7 @@ use labrpc::is_std_seeded;
 
 use self::medians::{Exceeded, exceeded};
 use self::run::{RunSpec, SeedRun, record_seed, run_seed};
+use crate::rule;
 use crate::violation::Violation;
 
 /// To detect nondeterministic code, the first seed and every `REPEAT_EVERY`th seed after it are run twice if they pass.
@@ -73,8 +74,14 @@ impl Judge<'_> {
                 Ok(_) => seed % REPEAT_EVERY == seeds.first % REPEAT_EVERY,
                 Err(_) => run.trace.is_none(),
             };
-            if is_repeated && is_std_seeded() && !is_repeatable(self.run, &run) {
-                return Some((Verdict::NotRepeatable, run));
+            if is_repeated
+                && is_std_seeded()
+                && let Some(again) = diverging_repeat(self.run, &run)
+            {
+                return Some(match &again.outcome {
+                    Err(fault) if fault.rule == rule::KIT => (Verdict::Violated(fault.clone()), again),
+                    _ => (Verdict::NotRepeatable, run),
+                });
             }
             let measured = match &run.outcome {
                 Ok(measured) => measured,
@@ -115,8 +122,9 @@ impl Judge<'_> {
     }
 }
 
-/// True if a repeat of `first`, with a different memory layout, comes out the same.
-pub(crate) fn is_repeatable(run: RunSpec<'_>, first: &SeedRun) -> bool {
+/// Repeats `first` with a different memory layout. Returns the repeat if it comes out differently.
+pub(crate) fn diverging_repeat(run: RunSpec<'_>, first: &SeedRun) -> Option<SeedRun> {
     let _in_the_way: Vec<Vec<u8>> = (1..64).map(|size| vec![0; size * 24]).collect();
-    run_seed(run, first.seed).trace_hash == first.trace_hash
+    let again = run_seed(run, first.seed);
+    (again.trace_hash != first.trace_hash).then_some(again)
 }

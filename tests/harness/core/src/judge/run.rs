@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::mem;
-use std::panic::{self, AssertUnwindSafe};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -222,11 +221,11 @@ pub(crate) fn simulate(
     };
     *RECORDED.lock() = (config.record != Recording::Off).then(|| outputs.trace.clone());
     let shared = outputs.clone();
-    let report = panic::catch_unwind(AssertUnwindSafe(|| {
+    let report = kit_panics::caught(|| {
         labrpc::run_with_limits(&config, run_limits::of_simulator(), move |world| {
             body(&Context::new(world, servers, scope, decoder, shared))
         })
-    }));
+    });
     let found = outputs.violation.lock().take();
     let mut warnings = outputs.warnings.take();
     let mut metrics = mem::take(&mut *outputs.metrics.lock());
@@ -280,9 +279,9 @@ pub(crate) fn simulate(
                 muted: Vec::new(),
             }
         }
-        Err(_) => SeedRun {
+        Err(panic) => SeedRun {
             seed,
-            outcome: Err(kit_panics::violation()),
+            outcome: Err(panic.as_kit_fault()),
             warnings,
             trace_hash: 0,
             virtual_time: Duration::ZERO,

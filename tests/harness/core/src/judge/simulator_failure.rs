@@ -28,13 +28,17 @@ pub(super) fn violation_of(failure: &Failure, node: Option<NodeId>) -> Violation
                 let violation = Violation::new(rule::STAGE_WRITTEN, "no `todo!` is reached", seen);
                 return Violation { at: failure.at, ..violation.at_line(Some(line)) };
             }
-            None if node == Some(NodeId::TESTER) || owner_of(&place.line) == Owner::Kit => {
-                (rule::KIT, "a verdict")
-            }
-            None => {
-                said = format!("panic: {message}\n{} panicked at {}", place.thread, place.line);
-                (rule::NO_PANIC, "the thread keeps running")
-            }
+            None => match (owner_of(&place.line), node == Some(NodeId::TESTER)) {
+                // A course may keep a test anywhere outside the kit's folders.
+                (Owner::Test, _) | (Owner::Staff, true) => {
+                    return Violation { at: failure.at, ..failed_assertion(&place.line, message) };
+                }
+                (Owner::Kit, _) | (Owner::Provided, true) => (rule::KIT, "a verdict"),
+                _ => {
+                    said = format!("panic: {message}\n{} panicked at {}", place.thread, place.line);
+                    (rule::NO_PANIC, "the thread keeps running")
+                }
+            },
         },
         Cause::Deadlock { .. } | Cause::TimeLimit { .. } => (rule::CLUSTER_GOES_ON, "the test finishes"),
         Cause::Stuck { .. } => (rule::THREADS_GO_ON, "the test finishes"),
@@ -58,6 +62,15 @@ pub(super) fn violation_of(failure: &Failure, node: Option<NodeId>) -> Violation
     let line = line_of(&failure.cause).map(str::to_owned);
     let violation = Violation::new(rule, expected, said).with(Details { line, by, ..Details::default() });
     Violation { at: failure.at, ..violation }
+}
+
+/// The violation for a panic at `line` of a test's own code.
+pub(crate) fn failed_assertion(line: &str, message: &str) -> Violation {
+    Violation::new(
+        rule::TEST_ASSERTION,
+        "the test finishes",
+        format!("{message}\nThe test panicked at {line}."),
+    )
 }
 
 pub(super) fn is_self_deadlock(failure: &Failure) -> bool {

@@ -6,8 +6,13 @@
 
 use std::io::{self, Write};
 use std::panic;
+use std::sync::LazyLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use labgrading::{Catalog, Outcome, Record, RunRequest, SeedRange, Test, Usage, Warning, format_record};
+use labgrading::early_exit::Shortage;
+use labgrading::{
+    Catalog, Outcome, Owner, Record, RunRequest, SeedRange, Test, Usage, Warning, format_record,
+};
 use labrpc::{Fatal, on_fatal};
 use labtrace::TraceFile;
 use labtrace::report::Report;
@@ -17,10 +22,12 @@ use super::grade::grade;
 use crate::diagnosis::report::{RunDetails, report};
 use crate::diagnosis::reruns::interrupted_rerun;
 use crate::diagnosis::{Decided, Diagnoser, Explained, Traces, keep_option};
-use crate::judge::is_repeatable;
+use crate::judge::diverging_repeat;
 use crate::judge::kit_panics;
 use crate::judge::run::{RunSpec, SeedRun, run_seed};
 use crate::judge::scenario::Scenario;
+use crate::judge::simulator_failure::failed_assertion;
+use crate::source_files::owner_of;
 
 /// Set by `cargo lab` for the processes it starts.
 const REQUEST_ON_STDIN: &str = "LAB_ORDER_ON_STDIN";
@@ -56,13 +63,14 @@ impl Entry {
     ///
     /// If it is run directly and fails.
     pub fn run(self) {
-        let request = std::env::var_os(REQUEST_ON_STDIN).map(|_| read_request());
-        *RUNNING.lock() = Some((self.clone(), request.clone()));
+        if REQUEST.is_some() {
+            become_worker();
+        }
+        *RUNNING.lock() = Some(self.clone());
         on_fatal(end_with_report);
         kit_panics::install_hook();
         let run = RunSpec::new(&self.test, &self.scenario);
-        if let Some(request) = &request {
-            labrpc::exit_with_parent();
+        if let Some(request) = &*REQUEST {
             (self.confine)();
             return answer(run, request, &self.source);
         }
@@ -78,6 +86,28 @@ impl Entry {
     }
 }
 
+/// Calls the function of a test. Under `cargo lab`, a panic before or after its runs becomes the test's verdict.
+pub fn call_test(test: &Test, source: &str, function: impl FnOnce()) {
+    let Some(request) = &*REQUEST else { return function() };
+    kit_panics::install_hook();
+    let Err(panic) = kit_panics::caught(function) else { return };
+    // As in any Rust test, the first failure is the one that counts.
+    if HAS_FAILED.load(Ordering::Relaxed) {
+        return;
+    }
+    let violation = match owner_of(&panic.line) {
+        Owner::Kit | Owner::Provided => panic.as_kit_fault(),
+        _ => failed_assertion(&panic.line, &panic.message),
+    };
+    send_finished(request, &Explained::outside_runs(test, &violation), source);
+}
+
+/// Prepares a process that runs simulations for `cargo lab`: it ends with its parent, and reports a [`Shortage`].
+pub fn become_worker() {
+    labrpc::exit_on_shortage(Shortage::Threads as i32, Shortage::Memory as i32);
+    labrpc::exit_with_parent();
+}
+
 /// Runs a scenario twice with seed 1, and returns the report if the runs differ. Used to test the harness itself.
 ///
 /// # Panics
@@ -87,9 +117,7 @@ pub fn repeat_report(test: &Test, scenario: &Scenario) -> Option<String> {
     let run = RunSpec::new(test, scenario);
     let first = run_seed(run, 1);
     assert!(first.outcome.is_ok(), "the script fails: {:?}", first.outcome);
-    if is_repeatable(run, &first) {
-        return None;
-    }
+    diverging_repeat(run, &first)?;
     let diagnoser = Diagnoser { run, replay_suffix: "", traces: Traces::None, before_watching: None };
     match diagnoser.not_repeatable(first.seed).outcome {
         Outcome::Passed => None,
@@ -97,15 +125,19 @@ pub fn repeat_report(test: &Test, scenario: &Scenario) -> Option<String> {
     }
 }
 
-fn read_request() -> RunRequest {
+/// The request from `cargo lab`, under which a process runs only one test.
+static REQUEST: LazyLock<Option<RunRequest>> = LazyLock::new(|| {
+    std::env::var_os(REQUEST_ON_STDIN)?;
     let mut line = String::new();
     io::stdin().read_line(&mut line).expect("cargo lab sends a request");
-    serde_json::from_str(&line).expect("cargo lab and the tests agree on the format of a request")
-}
+    Some(serde_json::from_str(&line).expect("cargo lab and the tests agree on the format of a request"))
+});
 
-/// The most recently started test, with its request from `cargo lab`. Under `cargo lab`, a process runs only one
-/// test.
-static RUNNING: Mutex<Option<(Entry, Option<RunRequest>)>> = Mutex::new(None);
+/// The most recently started test.
+static RUNNING: Mutex<Option<Entry>> = Mutex::new(None);
+
+/// True once a failure has been sent.
+static HAS_FAILED: AtomicBool = AtomicBool::new(false);
 
 /// The result of the seed whose variables are being recorded.
 static DECIDED: Mutex<Option<Decided>> = Mutex::new(None);
@@ -114,8 +146,8 @@ static DECIDED: Mutex<Option<Decided>> = Mutex::new(None);
 fn end_with_report(fatal: &Fatal) {
     let (ended, violation) = SeedRun::of_fatal(fatal);
     let seed = fatal.seed;
-    let (entry, request) = RUNNING.lock().clone().expect("a test has installed this handler");
-    let Some(request) = request else {
+    let entry = RUNNING.lock().clone().expect("a test has installed this handler");
+    let Some(request) = &*REQUEST else {
         // `cargo test` runs several tests concurrently.
         let catalog = Catalog::load().expect("the build script has read it");
         let text = match catalog.test(&fatal.label) {
@@ -139,8 +171,8 @@ fn end_with_report(fatal: &Fatal) {
         Some((recorded, decided)) => (diagnoser.without_variables(&recorded, &decided), recorded),
         None => (diagnoser.fatal(&ended, &violation), ended),
     };
-    send_trace(&request, explained.trace.take());
-    send_verdict(&request, &ended, &explained, &entry.source);
+    send_trace(request, explained.trace.take());
+    send_verdict(request, &ended, &explained, &entry.source);
 }
 
 /// Sends the outcome of a test that ends with this run.
@@ -153,6 +185,7 @@ fn send_verdict(request: &RunRequest, last: &SeedRun, explained: &Explained, sou
 }
 
 fn send_finished(request: &RunRequest, Explained { outcome, report, .. }: &Explained, source: &str) {
+    HAS_FAILED.store(*outcome != Outcome::Passed, Ordering::Relaxed);
     let usage = std::env::var_os(Usage::VARIABLE).and_then(|_| Usage::of_this_process());
     let report = report.clone().map(Box::new);
     send(request, &Record::Finished { outcome: outcome.clone(), source: source.into(), report, usage });
@@ -205,11 +238,8 @@ fn answer(run: RunSpec<'_>, request: &RunRequest, source: &str) {
             send(request, &Record::Warning(warning))
         })
     });
-    let mut explained = graded.unwrap_or_else(|fault| Explained {
-        outcome: kit_panics::outcome(run.test, &fault),
-        report: None,
-        trace: None,
-    });
+    let mut explained =
+        graded.unwrap_or_else(|panic| Explained::outside_runs(run.test, &panic.as_kit_fault()));
     send_trace(request, explained.trace.take());
     send_finished(request, &explained, source);
 }
