@@ -6,6 +6,7 @@ use std::fmt::{self, Display};
 use std::io;
 use std::path::Path;
 
+use labgrading::early_exit::Shortage;
 use labgrading::{CatalogError, UnknownName};
 use laboutput::shown;
 
@@ -42,9 +43,11 @@ pub enum Error {
         /// True if the failure is deterministic. Otherwise the machine may be the cause.
         is_certain: bool,
     },
-    /// A binary containing student code never started its tests, or died in a scenario.
-    NeverStarts(String),
-    /// The kit, the toolchain or the machine is at fault.
+    /// The student's code has ended the process of a scenario. This is the report.
+    ScenarioDied(String),
+    /// The machine lacks threads, memory or disk space, or has killed a process.
+    Machine(String),
+    /// The kit or the toolchain is at fault, or a file cannot be used.
     Kit(String),
     /// The user interrupted the command.
     Interrupted(String),
@@ -57,12 +60,13 @@ impl Error {
             Error::DoesNotCompile { is_students: true, .. }
             | Error::NotRepeatable(_)
             | Error::Refused(_)
-            | Error::NeverStarts(_) => exit::FAILED,
+            | Error::ScenarioDied(_) => exit::FAILED,
             Error::CompilerEnded { package, is_certain: true, .. } if is_students_crate(package) => {
                 exit::FAILED
             }
             Error::Usage(_) => exit::WRONG_USAGE,
             Error::Kit(_)
+            | Error::Machine(_)
             | Error::DoesNotCompile { is_students: false, .. }
             | Error::CompilerEnded { .. } => exit::KIT_FAILED,
             Error::Interrupted(_) => exit::UNDECIDED,
@@ -79,9 +83,39 @@ impl Error {
         Error::Usage(format!("the kit could not record this run:\n{report}"))
     }
 
+    /// The machine has had this shortage. `effect` says what could not be done.
+    pub(crate) fn shortage(effect: impl Display, shortage: Shortage) -> Error {
+        let limits = if cfg!(unix) { "\n`ulimit -a` shows your limits." } else { "" };
+        Error::Machine(format!(
+            "{effect}\n{shortage}\n\
+             This says nothing about your code. Close other programs, and try again.\n\
+             To run one test at a time, set RUST_TEST_THREADS=1.{limits}"
+        ))
+    }
+
+    /// The disk is full. `effect` says what could not be done.
+    pub(crate) fn full_disk(effect: impl Display) -> Error {
+        Error::Machine(format!(
+            "{effect}\n\
+             The disk is full, or your quota is used up. Free some space, and try again.\n\
+             The kit's folder target/debug/incremental is safe to delete."
+        ))
+    }
+
     /// An operation on a file or folder failed; `what` is the verb, such as "read".
     pub fn file(what: &str, path: &Path, error: &io::Error) -> Error {
-        Error::of_system(format!("cannot {what} {}: {error}", shown(path)))
+        Error::of_io(format!("cannot {what} {}: {error}", shown(path)), error)
+    }
+
+    /// An error with this `text` and this cause, to which the remedy is added.
+    pub(crate) fn of_io(text: String, cause: &io::Error) -> Error {
+        if matches!(cause.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) {
+            return Error::full_disk(text);
+        }
+        match Shortage::of_spawn(cause) {
+            Some(shortage) => Error::shortage(text, shortage),
+            None => Error::of_system(text),
+        }
     }
 
     /// An error whose `text` quotes the operating system, directly or through cargo.
@@ -95,7 +129,7 @@ impl Error {
 
 impl From<laboutput::Error> for Error {
     fn from(error: laboutput::Error) -> Error {
-        Error::Kit(error.to_string())
+        Error::of_io(error.to_string(), error.cause())
     }
 }
 
@@ -117,17 +151,21 @@ impl From<UnknownName> for Error {
 impl Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Error::Usage(text) | Error::Kit(text) | Error::Interrupted(text) => f.write_str(text),
+            Error::Usage(text)
+            | Error::ScenarioDied(text)
+            | Error::Machine(text)
+            | Error::Kit(text)
+            | Error::Interrupted(text) => f.write_str(text),
             Error::NotRepeatable(why) => write!(f, "nothing was graded: {why}"),
             Error::CompilerEnded { text, is_certain, .. } => {
                 let next = if *is_certain {
                     ""
                 } else {
-                    "\nIf the machine has enough disk space and memory, and it happens again, this\ncode is the cause."
+                    "\nThe machine may be short of memory or threads: close other programs, and try\n\
+                     again. `cargo lab doctor` checks the compiler and the linker."
                 };
                 write!(f, "{text}, so nothing was graded{next}")
             }
-            Error::NeverStarts(text) => f.write_str(text),
             Error::Refused(refusals) => {
                 let words = lint::describe(refusals);
                 write!(f, "this code cannot be graded, so nothing was built:\n{}", words.trim_end())

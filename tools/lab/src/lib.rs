@@ -15,6 +15,7 @@
 //! kit/             the kit's folder, its checksums, its pristine copy, and updates
 //! os/              files, archives, process groups and the sandbox
 //! terminal/        output, the progress line, and Ctrl-C
+//! threads          starts threads, which the machine may refuse
 //! error  exit      errors and exit codes
 //! lint/            static checks of student code
 //! students         the files that students write, from the catalogue
@@ -32,6 +33,7 @@ pub mod run;
 pub mod show;
 pub mod students;
 pub mod terminal;
+pub mod threads;
 
 // Without this, cargo would warn that the dependency is unused. The manifest explains it.
 #[cfg(windows)]

@@ -19,6 +19,11 @@ impl Error {
     pub(crate) fn cannot(verb: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Error {
         move |cause| Error { verb, path: path.into(), cause }
     }
+
+    /// The operating system's error.
+    pub fn cause(&self) -> &io::Error {
+        &self.cause
+    }
 }
 
 impl Display for Error {

@@ -201,7 +201,7 @@ impl<'a> Quiz<'a> {
     fn noting<T>(&mut self, lab: &Lab, result: Result<T, Error>) -> Result<Option<T>, Error> {
         self.obstacles.push(match result {
             Ok(value) => return Ok(Some(value)),
-            Err(error @ (Error::Kit(_) | Error::Interrupted(_))) => return Err(error),
+            Err(error @ (Error::Kit(_) | Error::Machine(_) | Error::Interrupted(_))) => return Err(error),
             Err(Error::DoesNotCompile { package, .. }) => format!("{package} does not compile"),
             Err(Error::Refused(findings)) => {
                 let first = findings.first().map(|finding| format!(":\n{finding}")).unwrap_or_default();
@@ -210,7 +210,7 @@ impl<'a> Quiz<'a> {
             Err(
                 Error::CompilerEnded { text, .. }
                 | Error::NotRepeatable(text)
-                | Error::NeverStarts(text)
+                | Error::ScenarioDied(text)
                 | Error::Usage(text),
             ) => text,
         });

@@ -2,7 +2,6 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::num::NonZero;
 use std::path::PathBuf;
 use std::thread;
 
@@ -10,8 +9,9 @@ use lab::Error;
 use lab::build::{self, Binaries};
 use lab::kit::todos::has_todo;
 use lab::run::grade::Grade;
-use lab::run::runner::failure_of;
+use lab::run::runner::{failure_of, workers};
 use lab::students::{labs, up_to_lab};
+use lab::threads;
 use labgrading::{Faults, SeedRange, Stage, Test};
 use labworktree::Overlay;
 
@@ -184,7 +184,9 @@ impl<'a> Suite<'a> {
         for tests in later {
             match build::stages_unchecked(catalog, kit, &tests, code, Some(&mut String::new())) {
                 Ok(built) => self.later.push((built.copied_to(&self.folder)?.verdicts_only(), tests)),
-                Err(error @ (Error::Kit(_) | Error::Interrupted(_))) => return Err(error),
+                Err(error @ (Error::Kit(_) | Error::Machine(_) | Error::Interrupted(_))) => {
+                    return Err(error);
+                }
                 // The student has not passed that lab.
                 Err(_) => {}
             }
@@ -259,17 +261,17 @@ fn first_failure<'a>(
     wanted: SeedRange,
     counts: impl Fn(&'a Test, &Grade) -> Result<bool, Error>,
 ) -> Result<Option<(&'a Test, Grade)>, Error> {
-    let cores = thread::available_parallelism().map_or(1, NonZero::get);
+    let workers = workers(binaries, None)?;
     let tests = Vec::from_iter(tests.iter().copied().filter(|test| test.seeds >= wanted.first));
-    for batch in tests.chunks(cores.min(PARALLEL_MAX)) {
+    for batch in tests.chunks(workers.min(PARALLEL_MAX)) {
         let results = thread::scope(|scope| {
             let run = |&test: &&'a Test| {
                 let seeds = SeedRange { first: wanted.first, ..seeds(test, wanted.last) };
-                scope.spawn(move || failure_of(test, binaries, seeds))
+                threads::spawn_scoped(scope, move || failure_of(test, binaries, seeds))
             };
             let threads = Vec::from_iter(batch.iter().map(run));
             Vec::from_iter(
-                threads.into_iter().map(|thread| thread.join().expect("running a test does not panic")),
+                threads.into_iter().map(|thread| thread?.join().expect("running a test does not panic")),
             )
         });
         for (&test, result) in batch.iter().zip(results) {

@@ -35,6 +35,6 @@ pub use self::outcome::{ClockReading, Outcome, Skip};
 pub use self::parse::BYTES_MAX;
 pub use self::runner::{Execution, Runner};
 pub use self::scenario::{Action, MessageId, Operation, Point, Scenario, Step, Trigger, Verb};
-pub use self::search::{Conclusion, Ending, Search, serve_search};
+pub use self::search::{Conclusion, Ending, Search, SearchError, serve_search};
 pub use self::sharding::{ProtocolMessage, ShardStage, Sharding};
 pub use self::support::Support;

@@ -7,14 +7,15 @@ use std::process::{self, Command, ExitCode};
 use std::time::Duration;
 
 use clap::{Parser, Subcommand};
+use labgrading::Class;
+use labgrading::early_exit::{self, Shortage};
 use labgrading::text::decode_lossily;
-use labgrading::{Class, early_exit};
 use laboutput::Kind;
 use laboutput::quoted;
 use labrpc::Recording;
 use labscenario::{
-    Action, BYTES_MAX, ClockReading, Conclusion, Ending, Execution, Outcome, Runner, Scenario, Search, Skip,
-    Step, Support, serve_search,
+    Action, BYTES_MAX, ClockReading, Conclusion, Ending, Execution, Outcome, Runner, Scenario, Search,
+    SearchError, Skip, Step, Support, serve_search,
 };
 use labtrace::report::{Report, source_lines};
 use labtrace::{TraceFile, Verdict, micros, seconds};
@@ -101,7 +102,7 @@ enum Mode {
 
 fn main() -> ExitCode {
     let Arguments { mode, options, mark_verdict } = Arguments::parse();
-    labrpc::exit_with_parent();
+    harness_core::runner::become_worker();
     harness_core::source_files::register(&[
         labraft::SOURCE_FILES,
         #[cfg(feature = "kv")]
@@ -243,7 +244,8 @@ fn search(search: &Search, out: Option<String>, options: &str) -> Result<ExitCod
     let Conclusion { report, ending, .. } =
         match search.run(probe("search", false)?, &|text| print(&format!("progress: {text}"))) {
             Ok(conclusion) => conclusion,
-            Err(error) => {
+            Err(SearchError::Shortage(shortage)) => return Ok(ExitCode::from(shortage as u8)),
+            Err(SearchError::Other(error)) => {
                 eprintln!("error: {error}");
                 return Ok(ExitCode::from(UNDECIDED));
             }
@@ -295,15 +297,25 @@ fn execute(runner: Runner, report: impl Fn(&Execution) + Clone + Send + Sync + '
 /// Probes the code in a child process, so that the scenario still runs if the probe hits an endless loop.
 /// If the child dies, reports that as the failure of the run `name`, and exits.
 fn probe(name: &str, mark_verdict: bool) -> Result<Support, String> {
-    let output = std::env::current_exe().and_then(|program| {
-        Command::new(program)
-            .env(labrpc::PARENT_VARIABLE, std::process::id().to_string())
-            .arg("probe")
-            .output()
+    let run = |_| {
+        let mut command = Command::new(std::env::current_exe()?);
+        command.env(labrpc::PARENT_VARIABLE, std::process::id().to_string()).arg("probe").output()
+    };
+    let support = |output: &process::Output| -> Option<Support> {
+        serde_json::from_str(String::from_utf8_lossy(&output.stdout).lines().last()?).ok()
+    };
+    let output = early_exit::run_or_repeat_alone(run, |output| {
+        output.as_ref().is_ok_and(|output| support(output).is_some())
     });
+    let shortage = match &output {
+        Ok(output) => Shortage::of_status(output.status),
+        Err(error) => Shortage::of_spawn(error),
+    };
+    if let Some(shortage) = shortage {
+        process::exit(shortage as i32);
+    }
     let output = output.map_err(|error| format!("cannot start a trial run: {error}"))?;
-    let printed = String::from_utf8_lossy(&output.stdout);
-    serde_json::from_str(printed.lines().last().unwrap_or_default()).map_err(|_| {
+    support(&output).ok_or_else(|| {
         let failure = early_exit::report(name, None, output.status, &String::from_utf8_lossy(&output.stderr));
         print_verdict(failure.report.trim_end(), mark_verdict);
         process::exit(1)

@@ -5,20 +5,24 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
 use std::process::{ChildStderr, ChildStdout, Command, Stdio};
 use std::sync::{Arc, Weak};
-use std::thread::{self, JoinHandle};
+use std::thread::JoinHandle;
 
+use labgrading::early_exit::Shortage;
 use serde::Deserialize;
 
 use super::activity::Activity;
+use super::ending::{Ending, compiler_that_ended, shortage_for_compiler};
 use super::recovery::Mark;
 use super::warnings::{Span, Subject};
 use crate::error::Error;
 use crate::kit::Kit;
+use crate::os::disk;
 use crate::os::process_group::{self, Group};
 use crate::run::compile_error::CompileError;
 use crate::students::is_students_crate;
 use crate::terminal::progress::Progress;
 use crate::terminal::{self, fitted, interrupt};
+use crate::threads;
 
 /// The relevant parts of a line of cargo's output.
 #[derive(Deserialize)]
@@ -80,11 +84,6 @@ impl Diagnostic {
     }
 }
 
-/// The signals that kill a compiler when it exceeds its CPU time limit, is terminated, or runs out of memory.
-const SIGXCPU: u32 = 24;
-const SIGTERM: u32 = 15;
-const SIGABRT: u32 = 6;
-
 /// Why cargo failed.
 pub(super) struct Failed {
     pub(super) error: Error,
@@ -95,12 +94,64 @@ pub(super) struct Failed {
     pub(super) located_errors: Vec<LocatedError>,
     /// The libraries that cargo took from earlier builds.
     reused: Vec<PathBuf>,
+    /// Whether the machine has ended the compiler.
+    shortage: Option<Shortage>,
+    /// The diagnostics that have not been shown, because another build may follow.
+    held: String,
 }
 
 impl From<Error> for Failed {
     fn from(error: Error) -> Failed {
         let is_doubtful = !matches!(error, Error::Interrupted(_));
-        Failed { error, first_error: None, is_doubtful, located_errors: Vec::new(), reused: Vec::new() }
+        Failed {
+            error,
+            first_error: None,
+            is_doubtful,
+            located_errors: Vec::new(),
+            reused: Vec::new(),
+            shortage: None,
+            held: String::new(),
+        }
+    }
+}
+
+impl Failed {
+    /// True if the failure has no place in the code, so that the machine may have caused it.
+    fn is_unexplained(&self) -> bool {
+        matches!(
+            self.error,
+            Error::CompilerEnded { is_certain: false, .. } | Error::Machine(_) | Error::Kit(_)
+        )
+    }
+
+    /// Names the machine's fault, if there is evidence of one.
+    fn blame_machine(&mut self, kit: &Kit) {
+        const EFFECT: &str = "the build failed, so nothing was graded.";
+        if self.is_unexplained() && disk::is_nearly_full(kit.target()) {
+            self.error = Error::full_disk(EFFECT);
+        } else if self.is_unexplained()
+            && let Some(shortage) = shortage_for_compiler()
+        {
+            self.error = Error::shortage(EFFECT, shortage);
+        }
+        // A submission can exhaust the compiler, so the grader runs a control instead.
+        if let (Error::CompilerEnded { text, .. }, Some(shortage)) = (&self.error, self.shortage)
+            && !kit.has_submissions
+        {
+            self.error = Error::Machine(format!(
+                "{text}.\n{shortage}\nNothing was graded. Close other programs, and try again."
+            ));
+        }
+    }
+
+    /// The package at fault, if it is one of the `traced` ones.
+    pub(super) fn traced_package(&self, traced: &[&str]) -> Option<&str> {
+        match &self.error {
+            Error::DoesNotCompile { package, .. } | Error::CompilerEnded { package, .. } => {
+                traced.contains(&package.as_str()).then_some(package)
+            }
+            _ => None,
+        }
     }
 }
 
@@ -111,7 +162,10 @@ struct FirstError {
     is_in_source: bool,
 }
 
-/// Like [`run`]. If the build fails due to an interrupted build's leftovers, cleans and retries.
+/// Like [`run`]. If the build fails due to an interrupted build's leftovers, cleans and retries. If it fails without an
+/// error in the code, repeats it with one compiler at a time.
+///
+/// If one of the `traced` packages does not compile, no diagnostic is shown, because the caller builds it again.
 pub(super) fn with_recovery(
     kit: &Kit,
     what: &'static str,
@@ -129,7 +183,18 @@ pub(super) fn with_recovery(
         if let Some(log) = &mut log {
             log.clear();
         }
-        result = run(kit, command(), what, &mark, traced, log);
+        result = run(kit, command(), what, &mark, traced, log.as_deref_mut());
+    }
+    if result.as_ref().is_err_and(Failed::is_unexplained) {
+        let mut alone = command();
+        alone.env("CARGO_BUILD_JOBS", "1");
+        result = run(kit, alone, what, &mark, traced, log.as_deref_mut());
+    }
+    if let Err(failed) = &mut result {
+        failed.blame_machine(kit);
+        if !matches!(failed.error, Error::Machine(_)) && failed.traced_package(traced).is_none() {
+            show(&failed.held, log);
+        }
     }
     match &result {
         Err(Failed { error: Error::Interrupted(_), .. }) => {}
@@ -140,9 +205,16 @@ pub(super) fn with_recovery(
     result
 }
 
+/// Adds diagnostics to the `log`, or else prints them.
+fn show(text: &str, log: Option<&mut String>) {
+    match log {
+        Some(log) => log.push_str(text),
+        // If standard error is closed, the exit code still reports the result.
+        None => drop(anstream::stderr().write_all(text.as_bytes())),
+    }
+}
+
 /// Runs cargo. `what` describes the binaries to the user.
-///
-/// If one of the `traced` packages does not compile, no diagnostic is shown, because the caller builds it again.
 fn run(
     kit: &Kit,
     mut cargo: Command,
@@ -161,21 +233,20 @@ fn run(
     }
     let progress = Arc::new(Progress::new(format!("building {what}")));
     let errors = group.cargo.stderr.take().expect("its errors are piped");
-    let cargos_own = read_own(errors, what, progress.clone(), Arc::downgrade(&activity));
+    let cargos_own = read_own(errors, what, progress.clone(), Arc::downgrade(&activity))
+        .inspect_err(|_| process_group::kill(group.cargo.id()))?;
     let output = group.cargo.stdout.take().expect("its output is piped");
-    let (mut held, is_verbose) = (String::new(), log.is_none());
-    let mut show = |text: &str| match &mut log {
-        Some(log) => log.push_str(text),
-        // If standard error is closed, the exit code still reports the result.
-        None => progress.make_room(|| drop(anstream::stderr().write_all(text.as_bytes()))),
+    let is_verbose = log.is_none();
+    let mut held = String::new();
+    let on_diagnostic = |text: &str, is_in_source: bool| {
+        if traced.is_empty() && is_in_source {
+            progress.make_room(|| show(text, log.as_deref_mut()));
+        } else {
+            held.push_str(text);
+        }
     };
-    let on_diagnostic = |text: &str| if traced.is_empty() { show(text) } else { held.push_str(text) };
     let Built { output, first_error, located_errors, reused } =
         read_messages(kit, output, &activity, is_verbose, on_diagnostic)?;
-    if !held.is_empty() && first_error.as_ref().is_none_or(|error| !traced.contains(&error.package.as_str()))
-    {
-        show(&held);
-    }
     let status = group.cargo.wait().map_err(cannot_run)?;
     if interrupt::is_cancelled() {
         // The next build starts at once. Waiting for the group could take long, because it lasts until its zombies are
@@ -187,11 +258,13 @@ fn run(
     }
     check_interrupt()?;
     if status.success() {
+        progress.make_room(|| show(&held, log));
         return Ok(output);
     }
     Err(Failed {
         located_errors,
         reused,
+        held,
         ..failure(what, first_error, &cargos_own.join().unwrap_or_default())
     })
 }
@@ -205,7 +278,7 @@ pub(super) fn check_interrupt() -> Result<(), Error> {
 }
 
 fn cannot_run(error: std::io::Error) -> Error {
-    Error::of_system(format!("cannot run cargo: {error}"))
+    Error::of_io(format!("cannot run cargo: {error}"), &error)
 }
 
 /// The result of a successful build.
@@ -226,13 +299,14 @@ struct Built {
     reused: Vec<PathBuf>,
 }
 
-/// Reads all of cargo's messages. Passes on compiler errors and, if `is_verbose`, warnings from the student's crates.
+/// Reads all of cargo's messages. Passes on compiler errors and, if `is_verbose`, warnings from the student's crates,
+/// each with whether it has a place in the code.
 fn read_messages(
     kit: &Kit,
     output: ChildStdout,
     activity: &Activity,
     is_verbose: bool,
-    mut on_diagnostic: impl FnMut(&str),
+    mut on_diagnostic: impl FnMut(&str, bool),
 ) -> Result<Built, Error> {
     let mut built = Built::default();
     let mut warned_package = String::new();
@@ -259,7 +333,7 @@ fn read_messages(
                 text.insert_str(0, &fitted(&format!("hint: {fix}\n"), terminal::width()));
             }
             if is_error || (is_verbose && is_students_crate(&package)) {
-                on_diagnostic(&text);
+                on_diagnostic(&text, is_in_source);
             }
             if is_error {
                 built.first_error.get_or_insert(FirstError { package, error, is_in_source });
@@ -286,8 +360,8 @@ fn read_own(
     what: &'static str,
     progress: Arc<Progress>,
     activity: Weak<Activity>,
-) -> JoinHandle<String> {
-    thread::spawn(move || {
+) -> Result<JoinHandle<String>, Error> {
+    threads::spawn(move || {
         let (mut crates, mut said) = (0, String::new());
         let mut last_other = String::new();
         // Stop at the first read error.
@@ -328,34 +402,13 @@ fn failure(what: &str, first_error: Option<FirstError>, said: &str) -> Failed {
         let failed = Failed::from(Error::DoesNotCompile { package, is_students });
         return Failed { first_error: Some(error), is_doubtful: !is_students, ..failed };
     }
-    if let Some((package, how)) = compiler_that_ended(said) {
-        let text = format!("the compiler {how} while compiling {package}");
-        let is_certain = how.contains("CPU time");
-        return Error::CompilerEnded { package: package.into(), text, is_certain }.into();
+    if let Some((package, ending)) = compiler_that_ended(said) {
+        let text = format!("the compiler {ending} while compiling {package}");
+        let error =
+            Error::CompilerEnded { package: package.into(), text, is_certain: ending == Ending::CpuTime };
+        return Failed { shortage: ending.shortage(), ..error.into() };
     }
     Error::of_system(format!("cargo could not build {what}; {}", said.trim_end())).into()
-}
-
-/// Finds the package whose compiler died without reporting an error, and the reason. Cargo prints "could not compile
-/// `labraft` (lib)", followed by "(signal: 6, SIGABRT: process abort signal)" or "(signal: 24)".
-fn compiler_that_ended(said: &str) -> Option<(&str, String)> {
-    let (_, rest) = said.split_once("could not compile `")?;
-    let (package, rest) = rest.split_once('`')?;
-    let signal = rest.rsplit_once("(signal: ").and_then(|(_, ending)| ending.split_once(')'));
-    let signal = signal.map(|(signal, _)| signal);
-    // Cargo prints a name for some signals and only a number for others.
-    let number = signal.and_then(|signal| signal.split(',').next()?.parse::<u32>().ok());
-    let how = match (number, signal) {
-        (Some(SIGXCPU), _) => {
-            format!("used up its {} s of CPU time", process_group::cpu_seconds())
-        }
-        (Some(SIGTERM), _) => "did not finish in time".into(),
-        (Some(SIGABRT), _) => "ran out of memory".into(),
-        (_, Some(signal)) => format!("was killed by a signal ({signal})"),
-        (_, None) if said.contains("memory allocation of") => "ran out of memory".into(),
-        (_, None) => "exited without an error message".into(),
-    };
-    Some((package, how))
 }
 
 /// The name in a package id such as `path+file:///kit/labraft#0.1.0` or `registry+https://...#serde@1.0.0`.
@@ -369,7 +422,7 @@ fn package_name(id: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use super::{compiler_that_ended, package_name};
+    use super::package_name;
 
     #[test]
     fn package_ids_of_every_form_have_a_name() {
@@ -385,24 +438,5 @@ mod tests {
         let explains =
             |said| super::failure("the tests", None, said).error.to_string().contains("Smart App Control");
         assert!(explains(said) && !explains("error: Access is denied. (os error 5)"));
-    }
-
-    #[test]
-    fn how_a_compiler_ended_is_told() {
-        let cargo = |how: &str| {
-            let said = format!(
-                "error: could not compile `labraft` (lib)\n\nCaused by:\n  process didn't exit \
-                 successfully: `rustc --crate-name labraft --cfg 'feature=\"a\"'` ({how})\n"
-            );
-            compiler_that_ended(&said).map(|(package, how)| (package.to_owned(), how))
-        };
-        let ended = |how: &str| cargo(how).unwrap().1;
-        assert_eq!(cargo("signal: 11, SIGSEGV: invalid memory reference").unwrap().0, "labraft");
-        assert_eq!(ended("signal: 9, SIGKILL: kill"), "was killed by a signal (9, SIGKILL: kill)");
-        assert!(ended("signal: 24").contains("s of CPU time"));
-        assert!(ended("signal: 24, SIGXCPU: cpu time limit exceeded").contains("s of CPU time"));
-        assert_eq!(ended("signal: 6, SIGABRT: process abort signal"), "ran out of memory");
-        assert_eq!(ended("exit status: 101"), "exited without an error message");
-        assert_eq!(compiler_that_ended("error: no space left on device"), None);
     }
 }

@@ -52,28 +52,22 @@ pub(super) fn build<'a>(
     let (mut traced, mut untraced) = (packages(kit, code, own.iter().copied()), Vec::new());
     let Output { programs, warning } = loop {
         let features = features(&traced);
-        match with_recovery(kit, what, || command(&features), &traced, log.as_deref_mut()) {
-            Err(Failed {
-                error: Error::DoesNotCompile { package, .. } | Error::CompilerEnded { package, .. },
-                ..
-            }) if traced.contains(&package.as_str()) => {
-                traced.retain(|other| *other != package);
-                untraced.push(package);
-            }
-            Err(Failed { error, first_error, .. }) => {
-                if let (Error::DoesNotCompile { package, .. }, Some(first_error)) = (&error, first_error)
-                    && let Some((lab, source)) =
-                        hinted.iter().zip(sources).find(|(lab, _)| lab.package == *package)
-                {
-                    compile_error::keep(
-                        kit,
-                        &FailedBuild { lab: lab.id.clone(), source, error: first_error },
-                    )?;
-                }
-                return Err(error);
-            }
+        let failed = match with_recovery(kit, what, || command(&features), &traced, log.as_deref_mut()) {
             Ok(output) => break output,
+            Err(failed) => failed,
+        };
+        if let Some(package) = failed.traced_package(&traced) {
+            traced.retain(|other| *other != package);
+            untraced.push(package.to_owned());
+            continue;
         }
+        let Failed { error, first_error, .. } = failed;
+        if let (Error::DoesNotCompile { package, .. }, Some(first_error)) = (&error, first_error)
+            && let Some((lab, source)) = hinted.iter().zip(sources).find(|(lab, _)| lab.package == *package)
+        {
+            compile_error::keep(kit, &FailedBuild { lab: lab.id.clone(), source, error: first_error })?;
+        }
+        return Err(error);
     };
     hinted.iter().try_for_each(|lab| compile_error::forget(kit, &lab.id))?;
     for package in untraced.iter().filter(|_| log.is_none()) {

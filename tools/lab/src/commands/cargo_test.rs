@@ -43,7 +43,7 @@ struct Arguments {
     /// List the tests without running them.
     #[arg(long)]
     list: bool,
-    /// Run at most N tests at a time. Default: RUST_TEST_THREADS, or one per core.
+    /// Run at most N tests at a time. Default: RUST_TEST_THREADS, or one per core, up to 8.
     #[arg(long, value_name = "N")]
     test_threads: Option<NonZero<usize>>,
     /// With json, print libtest's events instead of text.
@@ -80,14 +80,6 @@ const FLAGS_WITHOUT_EFFECT: [&str; 11] = [
 ];
 
 impl Arguments {
-    /// The limit on concurrent tests. As in libtest, the option overrides `variable`, the value of `RUST_TEST_THREADS`.
-    fn max_parallel(&self, variable: Option<&str>) -> Result<Option<NonZero<usize>>, Error> {
-        let (None, Some(text)) = (self.test_threads, variable) else { return Ok(self.test_threads) };
-        let invalid =
-            |_| Error::Usage(format!("RUST_TEST_THREADS is '{text}', but must be a positive integer"));
-        text.parse().map(Some).map_err(invalid)
-    }
-
     /// The selected tests, in course order.
     fn select<'a>(&self, catalog: &'a Catalog) -> Result<Vec<&'a Test>, Error> {
         let mut ids = Vec::new();
@@ -149,7 +141,6 @@ fn run(arguments: &Arguments) -> Result<u8, Error> {
         });
         return Ok(PASSED);
     }
-    let max_parallel = arguments.max_parallel(env::var("RUST_TEST_THREADS").ok().as_deref())?;
     let chosen = SeedRange::from_environment().map_err(Error::Usage)?;
     let seeds = chosen.map_or(Seeds::Default, Seeds::Named);
     super::watch_for_interrupts()?;
@@ -159,7 +150,7 @@ fn run(arguments: &Arguments) -> Result<u8, Error> {
         ([test], Some(run_id)) => {
             run_for_nextest(catalog, &kit, test, chosen.unwrap_or(test.default_seeds()), &run_id)
         }
-        _ => grade_and_save(catalog, &kit, &tests, seeds, Code::STUDENT, format, max_parallel),
+        _ => grade_and_save(catalog, &kit, &tests, seeds, Code::STUDENT, format, arguments.test_threads),
     }
 }
 
@@ -266,12 +257,9 @@ mod tests {
     }
 
     #[test]
-    fn the_thread_option_overrides_the_variable() {
-        let limit = |line, variable| parse(line).unwrap().max_parallel(variable);
-        assert_eq!(limit("", None).unwrap(), None);
-        assert_eq!(limit("", Some("3")).unwrap(), NonZero::new(3));
-        assert_eq!(limit("--test-threads 1", Some("3")).unwrap(), NonZero::new(1));
-        assert!(limit("", Some("0")).is_err() && parse("--test-threads 0").is_err());
+    fn the_thread_option_takes_a_positive_number() {
+        assert_eq!(parse("--test-threads 1").unwrap().test_threads, NonZero::new(1));
+        assert!(parse("--test-threads 0").is_err());
     }
 
     #[test]

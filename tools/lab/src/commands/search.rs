@@ -4,9 +4,9 @@
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::thread;
 
 use clap::{Args, value_parser};
+use labgrading::early_exit::Shortage;
 
 use super::select_run::or_students;
 use crate::build::scenario::Subject;
@@ -17,6 +17,7 @@ use crate::os::output::Output;
 use crate::run::scenario::{POLL_INTERVAL, Runner, SEARCH_STAGES};
 use crate::terminal::progress::Progress;
 use crate::terminal::{self, interrupt};
+use crate::threads;
 
 /// The text of `cargo lab search --help`.
 pub(super) const HELP: &str = "\
@@ -46,7 +47,7 @@ pub struct SearchArguments {
     /// Try the election timeouts of seeds 1 to N.
     #[arg(long, value_name = "N", default_value_t = 2, value_parser = value_parser!(u16).range(1..=1_000))]
     seeds: u16,
-    /// The number of worker processes. Default: one per core.
+    /// The number of worker processes. Default: RUST_TEST_THREADS, or one per core, up to 8.
     #[arg(long, value_name = "N", value_parser = value_parser!(u8).range(1..))]
     jobs: Option<u8>,
     /// Save the failing run here. Default: a new file, such as search-1.scenario.
@@ -90,8 +91,15 @@ pub fn search(kit: &Kit, arguments: &SearchArguments, runner: Option<Runner>) ->
     let cannot_run = |error| Error::file("run", &runner.program, &error);
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().map_err(cannot_run)?;
     let report = follow(&mut child);
+    if report.is_err() {
+        // It may already have exited. Its workers exit when their input closes.
+        let _ = child.kill();
+    }
     let output = child.wait_with_output().map_err(cannot_run)?;
     let (report, error) = (report?, String::from_utf8_lossy(&output.stderr));
+    if let Some(shortage) = Shortage::of_status(output.status) {
+        return Err(Error::shortage("the search has no verdict.", shortage));
+    }
     let code = match output.status.code().map(u8::try_from) {
         Some(Ok(code @ (PASSED | FAILED | WRONG_USAGE | UNDECIDED))) => code,
         _ => {
@@ -110,13 +118,11 @@ pub fn search(kit: &Kit, arguments: &SearchArguments, runner: Option<Runner>) ->
 fn follow(child: &mut Child) -> Result<String, Error> {
     let output = BufReader::new(child.stdout.take().expect("its output is piped"));
     let (sender, lines) = mpsc::channel();
-    thread::spawn(move || output.lines().map_while(Result::ok).try_for_each(|line| sender.send(line)));
+    threads::spawn(move || output.lines().map_while(Result::ok).try_for_each(|line| sender.send(line)))?;
     let (progress, mut report) = (Progress::new("searching"), String::new());
     loop {
         match lines.recv_timeout(POLL_INTERVAL) {
             _ if interrupt::requested() => {
-                // It may already have exited. Its workers exit when their input closes.
-                let _ = child.kill();
                 return Err(Error::Interrupted("interrupted; there is no verdict".into()));
             }
             Ok(line) => match line.split_once(": ") {

@@ -245,7 +245,7 @@ fn complete_reports(
     loop {
         let shown = show::reported(grades, chosen, reports).into_iter().filter(|grade| grade.is_brief());
         let untried = shown.map(|grade| grade.test.id.clone()).filter(|id| tried.insert(id.clone()));
-        let due = Vec::from_iter(untried.take(runner::workers(max_parallel)));
+        let due = Vec::from_iter(untried.take(runner::workers(binaries, max_parallel)?));
         if due.is_empty() {
             return Ok(!tried.is_empty());
         }

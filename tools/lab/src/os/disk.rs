@@ -3,7 +3,7 @@
 //! These functions replace any file. For a path that the user has named, use [`output`](super::output).
 
 use std::fs;
-use std::io::{ErrorKind, Write};
+use std::io::{self, ErrorKind, Read, Write};
 use std::path::Path;
 use std::time::Duration;
 
@@ -54,16 +54,26 @@ pub fn write_first(file: &Path, content: impl AsRef<[u8]>) -> Result<(), Error> 
     .map_err(|error| Error::file("write", file, &error))
 }
 
+/// True if less than a build may need can be written in `folder`. Only a write shows a quota.
+pub fn is_nearly_full(folder: &Path) -> bool {
+    const ROOM_BYTES: u64 = 256 << 20;
+    let probe = folder.join(format!("{}.probe", super::nonce()));
+    let written = fs::File::create_new(&probe)
+        .and_then(|mut file| io::copy(&mut io::repeat(1).take(ROOM_BYTES), &mut file));
+    let _ = fs::remove_file(probe);
+    written.is_err_and(|error| matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded))
+}
+
 /// The bytes that can still be written in `folder`, or where it will be. `None` if the system does not tell.
 #[cfg(unix)]
-pub fn free_space(folder: &Path) -> Option<u64> {
+pub(crate) fn free_space(folder: &Path) -> Option<u64> {
     let disk = rustix::fs::statvfs(folder.ancestors().find(|folder| folder.exists())?).ok()?;
     Some(disk.f_bavail * disk.f_frsize)
 }
 
 /// The standard library cannot tell on other systems.
 #[cfg(not(unix))]
-pub fn free_space(_folder: &Path) -> Option<u64> {
+pub(crate) fn free_space(_folder: &Path) -> Option<u64> {
     None
 }
 

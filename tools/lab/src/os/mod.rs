@@ -1,4 +1,4 @@
-//! Thin wrappers around the operating system: files, archives, child processes and their sandbox.
+//! Thin wrappers around the operating system: files, archives, threads, child processes and their sandbox.
 
 pub mod archive;
 pub(crate) mod browser;

@@ -55,7 +55,8 @@ impl Group {
         limit(id, limits_memory);
         BUILDING.lock().unwrap_or_else(PoisonError::into_inner).push(id);
         let (over, is_over) = mpsc::channel::<()>();
-        thread::spawn(move || {
+        // Without this thread, a stuck build waits for Ctrl-C.
+        let _ = thread::Builder::new().spawn(move || {
             if is_over.recv_timeout(WALL_TIME) == Err(RecvTimeoutError::Timeout) {
                 signal(id, Stop::Terminate);
             }

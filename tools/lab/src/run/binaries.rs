@@ -27,6 +27,8 @@ pub struct Binaries {
     pub(crate) warning: Option<String>,
     /// True if no student's code is under test, so that reports may show the staff's.
     pub(crate) is_staffs: bool,
+    /// True if the staff are grading someone else's code.
+    pub(crate) is_submission: bool,
     /// For each lab, the hash of the files that its binaries must have been built from.
     pub(crate) sources: BTreeMap<String, String>,
     /// The copy of the kit that contains their source.

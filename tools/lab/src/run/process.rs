@@ -1,19 +1,19 @@
 //! Runs one test in its own process, and reads its verdict.
 //!
 //! The process receives its run request, with a fresh nonce, on standard input before any student code runs. The
-//! verdict is the last record that carries the nonce. A process that exits without one has failed, whatever its exit
-//! code.
+//! verdict is the last record that carries the nonce. If a process exits without one, [`early_exit`] decides
+//! whose fault that is.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
-use std::process::{Child, ChildStderr, ChildStdout, Command, Stdio};
+use std::process::{Child, ChildStderr, Command, ExitStatus, Stdio};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::thread;
 use std::time::{Duration, Instant};
 
+use labgrading::early_exit::{self, Shortage};
 use labgrading::{
-    Class, Evidence, FailureReport, Outcome, Record, RunRequest, SeedRange, Test, Usage, Warning, early_exit,
+    Class, Evidence, FailureReport, Outcome, Record, RunRequest, SeedRange, Test, Usage, Warning,
     parse_record,
 };
 use labtrace::TraceFile;
@@ -27,6 +27,7 @@ use crate::os::{nonce, process_group, worker};
 use crate::run::traces::PackedTrace;
 use crate::students::is_students;
 use crate::terminal::{self, interrupt};
+use crate::threads;
 
 /// The maximum number of output bytes kept per process, so that endless output cannot exhaust memory.
 const PRINTED_MAX: u64 = 4 << 20;
@@ -37,8 +38,8 @@ const PIECE: u64 = 1 << 16;
 /// How long to wait for more output after a process has exited. Another process may still hold the pipe open.
 const SILENCE: Duration = Duration::from_secs(5);
 
-/// Once this many tests of a stage have hung or killed their processes, the rest of the stage is skipped, because
-/// each remaining test would take just as long.
+/// Once this many tests of a stage have hung, the rest of the stage is skipped, because each remaining test would take
+/// just as long.
 pub(crate) const HUNG_MAX: usize = 3;
 
 /// The time limit for a binary to start running its tests, which normally takes milliseconds.
@@ -78,7 +79,7 @@ pub(crate) struct TestRun {
     pub(crate) outcome: Outcome,
     /// The report from which a failure's text was rendered.
     pub(crate) report: Option<Report>,
-    /// True if the process exited without a verdict.
+    /// True if the process exited without a verdict, and did so again when it ran alone.
     pub(crate) has_died: bool,
     /// The seed during which it did.
     pub(crate) fatal_seed: Option<u64>,
@@ -91,7 +92,7 @@ pub(crate) struct TestRun {
 impl TestRun {
     /// The result of a test that is skipped because of [`HUNG_MAX`].
     pub(crate) fn skipped(test: &Test) -> TestRun {
-        TestRun::not_run(test, &format!("{HUNG_MAX} earlier tests hung or killed the process"))
+        TestRun::not_run(test, &format!("{HUNG_MAX} earlier tests hung"))
     }
 
     /// The result of a test that fails without running.
@@ -119,9 +120,9 @@ impl TestRun {
         }
     }
 
-    /// True if the code under test hung or killed the process.
+    /// True if the code under test hung.
     pub(crate) fn has_hung(&self) -> bool {
-        self.has_died || self.failure().is_some_and(|failure| failure.class == Class::Stuck)
+        self.failure().is_some_and(|failure| failure.class == Class::Stuck)
     }
 
     pub(crate) fn failure(&self) -> Option<&FailureReport> {
@@ -177,35 +178,62 @@ pub(crate) fn order(seeds: SeedRange, replay_suffix: &str) -> RunRequest {
     RunRequest { nonce: nonce(), seeds, trace: false, keep: None, replay_suffix: replay_suffix.into() }
 }
 
-/// Runs `test` as requested, and calls `after_seed` after each seed.
+/// Runs `test` as requested, and calls `after_seed` once for each seed.
+///
+/// # Errors
+///
+/// If the machine keeps the test from reaching a verdict, or if the user interrupts it.
 pub(crate) fn run(
     test: &Test,
     binaries: &Binaries,
     order: &RunRequest,
     after_seed: &mut dyn FnMut(),
 ) -> Result<TestRun, Error> {
-    let mut child = start(test, binaries, order)?;
-    let output = child.stdout.take().expect("its output is piped");
-    let errors = child.stderr.take().expect("its errors are piped");
+    let mut last_counted = None;
+    let mut count = |seed| {
+        if Some(seed) > last_counted {
+            last_counted = Some(seed);
+            after_seed();
+        }
+    };
+    let has_verdict = |result: &Result<TestRun, Error>| match result {
+        Ok(run) => !run.has_died && run.failure().is_none_or(|failure| failure.class != Class::KitFault),
+        Err(error) => !matches!(error, Error::Machine(_)),
+    };
+    early_exit::run_or_repeat_alone(|_| run_once(test, binaries, order, &mut count), has_verdict)
+}
+
+fn run_once(
+    test: &Test,
+    binaries: &Binaries,
+    order: &RunRequest,
+    after_seed: &mut dyn FnMut(u64),
+) -> Result<TestRun, Error> {
+    let (child, received) = start(test, binaries, order)?;
     let process_id = child.id();
     running().insert(process_id, child);
     if interrupt::requested() {
         // This process may have started while the others were being killed.
         kill_all();
     }
-    let received = listen(order.nonce.clone(), output, errors);
-    let (mut run, verdict, errors) = read_records(test, process_id, &received, after_seed);
-    let mut child = running().remove(&process_id).expect("only this thread removes it");
+    let Received { mut run, has_started, verdict, errors } =
+        read_records(test, process_id, &received, after_seed);
     // The process has exited or closed its output. Its children must not keep running alongside other tests.
-    process_group::kill(process_id);
-    let status =
-        child.wait().map_err(|error| Error::Kit(format!("cannot wait for a test process: {error}")))?;
+    let child = running().remove(&process_id).expect("only this thread removes it");
+    let status = end(child)?;
     if interrupt::requested() {
         return Err(Error::Interrupted("interrupted; no result was saved".into()));
     }
     run.has_died = verdict.is_none();
     run.outcome = match verdict {
+        None if !has_started => return Err(did_not_start(test, status, &errors)),
         None => {
+            // A submission can choose its exit status, so the grader runs a control instead.
+            if !binaries.is_submission
+                && let Some(shortage) = Shortage::of_status(status)
+            {
+                return Err(no_verdict(test, shortage));
+            }
             let seed = run.seeds.last().map_or(order.seeds.first, |last| last.seed.saturating_add(1));
             let seed = (seed <= order.seeds.last).then_some(seed);
             run.fatal_seed = seed;
@@ -227,6 +255,28 @@ pub(crate) fn run(
     }
     run.printed.extend(errors.lines().map(str::to_owned));
     Ok(run)
+}
+
+/// Kills a test process and its children, unless they have exited.
+fn end(mut child: Child) -> Result<ExitStatus, Error> {
+    process_group::kill(child.id());
+    child.wait().map_err(|error| Error::Kit(format!("cannot wait for a test process: {error}")))
+}
+
+fn no_verdict(test: &Test, shortage: Shortage) -> Error {
+    Error::shortage(format_args!("{} has no verdict, although it also ran alone.", test.id), shortage)
+}
+
+/// The error for a process that has ended before any of the student's code could run.
+fn did_not_start(test: &Test, status: ExitStatus, errors: &str) -> Error {
+    if let Some(shortage) = Shortage::of_status(status) {
+        return no_verdict(test, shortage);
+    }
+    let mut text = format!("{} has no verdict: its program did not start ({status}).\n", test.id);
+    for line in errors.lines().filter(|line| !line.trim().is_empty()).take(2) {
+        text += &format!("  {line}\n");
+    }
+    Error::Machine(text + "The machine may be short of memory or threads. Close other programs, and retry.")
 }
 
 /// The error for a test whose program is no longer the one that this command has built.
@@ -265,11 +315,13 @@ enum ProcessOutput {
 }
 
 /// Reads a test process's standard output and standard error until they close, each on its own thread.
-fn listen(nonce: String, output: ChildStdout, errors: ChildStderr) -> Receiver<ProcessOutput> {
+fn listen(nonce: String, child: &mut Child) -> Result<Receiver<ProcessOutput>, Error> {
+    let output = child.stdout.take().expect("its output is piped");
+    let errors = child.stderr.take().expect("its errors are piped");
     let (sender, receiver) = mpsc::channel();
     let of_errors = sender.clone();
-    thread::spawn(move || _ = of_errors.send(ProcessOutput::Errors(read_errors(errors))));
-    thread::spawn(move || {
+    threads::spawn(move || _ = of_errors.send(ProcessOutput::Errors(read_errors(errors))))?;
+    threads::spawn(move || {
         let mut output = BufReader::new(output);
         let (mut bytes, mut printed) = (Vec::new(), 0);
         while output.by_ref().take(PIECE).read_until(b'\n', &mut bytes).is_ok_and(|read| read > 0) {
@@ -291,8 +343,8 @@ fn listen(nonce: String, output: ChildStdout, errors: ChildStderr) -> Receiver<P
                 return;
             }
         }
-    });
-    receiver
+    })?;
+    Ok(receiver)
 }
 
 /// Reads standard error until it closes or fails. Output beyond the limit is discarded.
@@ -303,15 +355,26 @@ pub(super) fn read_errors(mut errors: ChildStderr) -> String {
     String::from_utf8_lossy(&text).into_owned()
 }
 
-/// Collects the output of a test process until it closes. Returns the run so far, the verdict with its source hash,
-/// and standard error.
+/// What a test process has sent.
+struct Received {
+    run: TestRun,
+    /// False if the process never got as far as the student's code.
+    has_started: bool,
+    /// The verdict, with the hash of its source.
+    verdict: Option<(Outcome, String)>,
+    /// Standard error.
+    errors: String,
+}
+
+/// Collects the output of a test process until it closes.
 fn read_records(
     test: &Test,
     process_id: u32,
     received: &Receiver<ProcessOutput>,
-    after_seed: &mut dyn FnMut(),
-) -> (TestRun, Option<(Outcome, String)>, String) {
+    after_seed: &mut dyn FnMut(u64),
+) -> Received {
     let mut run = TestRun::new(test, Outcome::Passed);
+    let mut has_started = false;
     let (mut verdict, mut errors) = (None, String::new());
     // A trace arrives in a separate record, just before its seed's record.
     let mut next_trace: Option<String> = None;
@@ -330,17 +393,15 @@ fn read_records(
             Ok(ProcessOutput::Record(record)) => {
                 is_running = !matches!(record, Record::Finished { .. });
                 match record {
-                    Record::Started => {}
+                    Record::Started => has_started = true,
                     Record::Warning(warning) => run.warnings.push(warning),
                     Record::Trace { file } => next_trace = Some(file),
                     Record::Seed { seed, outcome, trace_hash, virtual_ms, measures } => {
                         let trace = next_trace.take().map(|file| PackedTrace::of(&file));
                         // A seed is reported again, in full, after the rerun for its variables.
-                        let earlier = run.seeds.pop_if(|last| last.seed == seed);
+                        run.seeds.pop_if(|last| last.seed == seed);
                         run.seeds.push(SeedRun { seed, outcome, trace_hash, virtual_ms, measures, trace });
-                        if earlier.is_none() {
-                            after_seed();
-                        }
+                        after_seed(seed);
                     }
                     Record::Finished { outcome, source, report, usage } => {
                         run.report = report.map(|report| *report);
@@ -360,43 +421,39 @@ fn read_records(
             }
         }
     }
-    (run, verdict, errors)
+    Received { run, has_started, verdict, errors }
 }
 
 /// Gets the source hash of a binary by running a test on an empty range of seeds.
 pub(crate) fn source_of(test: &Test, binaries: &Binaries) -> Result<String, Error> {
-    let order = order(SeedRange { first: 1, last: 0 }, "");
-    let mut child = start(test, binaries, &order)?;
-    let output = child.stdout.take().expect("its output is piped");
-    let errors = child.stderr.take().expect("its errors are piped");
-    let received = listen(order.nonce, output, errors);
+    let is_settled = |result: &Result<String, Error>| !matches!(result, Err(Error::Machine(_)));
+    early_exit::run_or_repeat_alone(|_| ask_for_source(test, binaries), is_settled)
+}
+
+fn ask_for_source(test: &Test, binaries: &Binaries) -> Result<String, Error> {
+    let (mut child, received) = start(test, binaries, &order(SeedRange { first: 1, last: 0 }, ""))?;
     let deadline = Instant::now() + START;
-    let mut how = "exited too early";
+    let mut errors = String::new();
     let source = loop {
         match received.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
             Ok(ProcessOutput::Record(Record::Finished { source, .. })) => break Some(source),
+            Ok(ProcessOutput::Errors(text)) => errors = text,
             Ok(_) if Instant::now() < deadline => {}
-            Err(RecvTimeoutError::Disconnected) => break None,
-            Ok(_) | Err(RecvTimeoutError::Timeout) => {
-                how = "took too long to start";
-                break None;
-            }
+            _ => break None,
         }
     };
-    process_group::kill(child.id());
-    // It may already have exited.
+    // Windows has no process groups. The process may already have exited.
     let _ = child.kill();
-    child.wait().map_err(|error| Error::file("run", binaries.program(test.stage()), &error))?;
-    source.ok_or_else(|| {
-        Error::NeverStarts(format!(
-            "the test binary built from this code never reached its tests: it {how}. Your code must not run \
-             before `main` or exit the process"
-        ))
-    })
+    let status = end(child)?;
+    source.ok_or_else(|| did_not_start(test, status, &errors))
 }
 
-/// Starts a test process and sends it the run request.
-fn start(test: &Test, binaries: &Binaries, order: &RunRequest) -> Result<Child, Error> {
+/// Starts a test process, listens to it, and sends it the run request.
+fn start(
+    test: &Test,
+    binaries: &Binaries,
+    order: &RunRequest,
+) -> Result<(Child, Receiver<ProcessOutput>), Error> {
     let program = binaries.program(test.stage());
     let mut command = match std::env::var_os(RUNNER) {
         Some(runner) => {
@@ -427,10 +484,18 @@ fn start(test: &Test, binaries: &Binaries, order: &RunRequest) -> Result<Child, 
         .map_err(|error| {
             if program.exists() { Error::file("run", program, &error) } else { program_changed(test) }
         })?;
+    let received = match listen(order.nonce.clone(), &mut child) {
+        Ok(received) => received,
+        Err(refused) => {
+            let _ = child.kill();
+            end(child)?;
+            return Err(refused);
+        }
+    };
     let mut stdin = child.stdin.take().expect("its input is piped");
     // The write fails if the process has died. The reader then sees that there is no verdict.
     let _ = writeln!(stdin, "{}", serde_json::to_string(order).expect("a request consists of plain data"));
-    Ok(child)
+    Ok((child, received))
 }
 
 #[cfg(test)]
@@ -458,7 +523,7 @@ mod tests {
         print("ok");
         drop(sender);
         let catalog = sample_catalog();
-        let (run, verdict, _) = read_records(&catalog.tests[0], 0, &received, &mut || {});
+        let Received { run, verdict, .. } = read_records(&catalog.tests[0], 0, &received, &mut |_| {});
         assert_eq!(run.printed, ["ok so far", "test result: ok."]);
         assert_eq!(verdict, Some((Outcome::Passed, "hash".into())));
     }
@@ -474,6 +539,7 @@ mod tests {
             unbuilt: BTreeMap::new(),
             untraced: Vec::new(),
             is_staffs: false,
+            is_submission: false,
             sources: BTreeMap::new(),
             root: folder.path().into(),
             sandbox: None,

@@ -8,7 +8,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use labgrading::{SeedRange, Test};
+use labgrading::{SeedRange, Test, parallelism};
 
 use crate::error::Error;
 use crate::run::binaries::Binaries;
@@ -16,10 +16,11 @@ use crate::run::grade::{self, Grade, Grades};
 use crate::run::process::{self, HUNG_MAX, TestRun};
 use crate::terminal::interrupt;
 use crate::terminal::progress::Progress;
+use crate::threads;
 
 /// Runs all `tests`, and passes each grade to `tell` in order, as soon as it and all earlier grades are available.
 ///
-/// If several tests of a stage hang or kill their processes, the remaining tests of that stage are skipped and fail.
+/// If several tests of a stage hang, the remaining tests of that stage are skipped and fail.
 ///
 /// # Errors
 ///
@@ -44,15 +45,15 @@ pub(crate) fn all_with_early_failures(
     on_early_failure: impl FnMut(&Grade),
 ) -> Result<Grades, Error> {
     let tally = Tally::new(tests.iter().flat_map(|test| seeds(test)).map(|range| range.count()).sum());
-    let workers = workers(max_parallel).min(tests.len());
+    let workers = workers(binaries, max_parallel)?.min(tests.len());
     let queue = Mutex::new(Queue::new(tests));
     let hung = Hung::default();
     let (sender, receiver) = mpsc::channel();
     thread::scope(|scope| {
-        for _ in 0..workers {
+        for started in 0..workers {
             let (sender, queue, seeds, tally) = (sender.clone(), &queue, &seeds, &tally);
             let hung = &hung;
-            scope.spawn(move || {
+            let worker = threads::spawn_scoped(scope, move || {
                 loop {
                     let next = lock(queue).next(hung.has_any());
                     let Some(index) = next else { return };
@@ -78,8 +79,11 @@ pub(crate) fn all_with_early_failures(
                                 &mut count,
                             ),
                         });
-                    if grade.as_ref().is_ok_and(|grade| grade.run.has_hung()) {
-                        hung.has_any.store(true, Ordering::Relaxed);
+                    match &grade {
+                        Ok(grade) if grade.run.has_hung() => hung.has_any.store(true, Ordering::Relaxed),
+                        Ok(_) => {}
+                        // The command fails, so the other tests need not run.
+                        Err(_) => *lock(queue) = Queue::new(&[]),
                     }
                     tally.note(|counts| {
                         // The seeds after a failure are not run.
@@ -91,6 +95,11 @@ pub(crate) fn all_with_early_failures(
                     }
                 }
             });
+            match worker {
+                Ok(_) => {}
+                Err(refused) if started == 0 => return Err(refused),
+                Err(_) => break,
+            }
         }
         drop(sender);
         let early = EarlyFailure { failure: None, due: Instant::now(), told: None, tell: on_early_failure };
@@ -115,13 +124,21 @@ fn until_failure(
     Ok(grade)
 }
 
-/// The number of tests that run at a time: one per core, but no more than `max_parallel`.
-pub(crate) fn workers(max_parallel: Option<NonZero<usize>>) -> usize {
-    let cores = thread::available_parallelism().map_or(1, NonZero::get);
-    max_parallel.map_or(cores, |limit| cores.min(limit.get()))
+/// The number of tests that run at a time. `max_parallel` overrides `RUST_TEST_THREADS`, as in `cargo test`.
+///
+/// # Errors
+///
+/// If that variable is invalid.
+pub fn workers(binaries: &Binaries, max_parallel: Option<NonZero<usize>>) -> Result<usize, Error> {
+    if let Some(limit) = max_parallel {
+        return Ok(parallelism::cores().min(limit.get()));
+    }
+    let default_limit = if binaries.is_submission { usize::MAX } else { parallelism::LEARNERS_LIMIT };
+    parallelism::workers(default_limit).map_err(Error::Usage)
 }
 
-/// Replaces the brief reports of `grades` with full ones, by running their failing seeds again.
+/// Replaces the brief reports of `grades` with full ones, by running their failing seeds again. Recording takes more
+/// memory, so a report stays brief if the machine is short of it.
 ///
 /// # Errors
 ///
@@ -141,8 +158,15 @@ pub(crate) fn explain(grades: Vec<&mut Grade>, binaries: &Binaries) -> Result<()
         Ok(())
     };
     thread::scope(|scope| {
-        let threads = Vec::from_iter(grades.into_iter().map(|grade| scope.spawn(|| rerun(grade))));
-        threads.into_iter().try_for_each(|thread| thread.join().expect("a rerun does not panic"))
+        let reruns: Vec<_> =
+            grades.into_iter().map(|grade| threads::spawn_scoped(scope, || rerun(grade))).collect();
+        for rerun in reruns {
+            match rerun.and_then(|thread| thread.join().expect("a rerun does not panic")) {
+                Ok(()) | Err(Error::Machine(_)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
     })
 }
 
@@ -188,8 +212,8 @@ impl Queue {
     }
 }
 
-/// The number of tests per stage that hung or killed their processes. They are counted in test order, so that the
-/// same tests are skipped every time.
+/// The number of tests per stage that hung. They are counted in test order, so that the same
+/// tests are skipped every time.
 #[derive(Default)]
 struct Hung {
     stages: Mutex<BTreeMap<String, usize>>,

@@ -5,10 +5,9 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::thread;
 use std::time::{Duration, Instant};
 
-use labgrading::early_exit;
+use labgrading::early_exit::{self, Shortage};
 use labgrading::text::decode;
 use labtrace::{TraceFile, Verdict};
 use serde::Deserialize;
@@ -20,6 +19,7 @@ use crate::kit::Kit;
 use crate::kit::sources::HIDE_SOURCE;
 use crate::os::archive::{read_file, read_within};
 use crate::terminal::{self, interrupt};
+use crate::threads;
 
 /// The stages that scenarios and `cargo lab search` cover.
 pub(crate) const SEARCH_STAGES: [&str; 11] =
@@ -145,7 +145,7 @@ impl Runner {
         // Any earlier lines are the output of the student's code.
         match exited.output.lines().next_back() {
             Some(line) if line.starts_with("{\"") && line.ends_with('}') => Ok(line.into()),
-            _ => Err(Error::NeverStarts(exited.explain(name).trim_end().into())),
+            _ => Err(Error::ScenarioDied(exited.explain(name).trim_end().into())),
         }
     }
 
@@ -200,9 +200,9 @@ impl Runner {
         let _ = child.stdin.take().expect("its input is piped").write_all(input.as_bytes());
         let output = child.stdout.take().expect("its output is piped");
         let errors = child.stderr.take().expect("its errors are piped");
-        let errors = thread::spawn(move || process::read_errors(errors));
+        let errors = threads::spawn(move || process::read_errors(errors))?;
         let (sender, receiver) = mpsc::channel();
-        thread::spawn(move || sender.send(read_within(output, OUTPUT_MAX)));
+        threads::spawn(move || sender.send(read_within(output, OUTPUT_MAX)))?;
 
         let start = Instant::now();
         let output = loop {
@@ -227,6 +227,9 @@ impl Runner {
         let output = output?;
         let errors = errors.join().unwrap_or_default();
         errors.lines().for_each(terminal::say);
+        if let Some(shortage) = Shortage::of_status(status) {
+            return Err(Error::shortage("the scenario has no verdict.", shortage));
+        }
         Ok(Exited::new(status, &String::from_utf8_lossy(&output), errors))
     }
 }

@@ -5,9 +5,10 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
-use std::{env, io, thread};
+use std::{env, io};
 
 use crate::error::Error;
+use crate::threads;
 
 /// Set for a command that another has started, and that must end when its standard input closes.
 pub const UNTIL_INPUT_CLOSES: &str = "LAB_UNTIL_INPUT_CLOSES";
@@ -31,13 +32,16 @@ static END_CHILDREN: OnceLock<fn()> = OnceLock::new();
 pub(crate) fn watch(end_children: fn()) -> Result<(), Error> {
     END_CHILDREN.get_or_init(|| end_children);
     if is_background_job() {
-        thread::spawn(|| {
+        threads::spawn(|| {
             // An error also means that the other command is gone.
             let _ = io::copy(&mut io::stdin(), &mut io::sink());
             request();
-        });
+        })?;
     }
-    ctrlc::set_handler(request).map_err(|error| Error::Kit(format!("cannot handle Ctrl-C: {error}")))
+    ctrlc::set_handler(request).map_err(|error| match error {
+        ctrlc::Error::System(cause) => Error::of_io(format!("cannot handle Ctrl-C: {cause}"), &cause),
+        other => Error::Kit(format!("cannot handle Ctrl-C: {other}")),
+    })
 }
 
 /// Interrupts the command as if Ctrl-C had been pressed.

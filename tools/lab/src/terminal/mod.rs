@@ -74,11 +74,12 @@ pub fn read_line() -> Option<String> {
     const POLL_INTERVAL: Duration = Duration::from_millis(100);
     // A blocking read would not notice Ctrl-C.
     let (sender, lines) = mpsc::channel();
-    thread::spawn(move || {
+    let reader = thread::Builder::new().spawn(move || {
         let mut bytes = Vec::new();
         let is_read = std::io::stdin().lock().read_until(b'\n', &mut bytes).is_ok_and(|count| count > 0);
         sender.send(is_read.then(|| String::from_utf8_lossy(&bytes).trim().to_owned()))
     });
+    reader.ok()?;
     loop {
         match lines.recv_timeout(POLL_INTERVAL) {
             Err(RecvTimeoutError::Timeout) if !interrupt::requested() => {}

@@ -36,7 +36,8 @@ impl Progress {
             lock(&line).draw();
             let (over, is_over) = mpsc::channel::<()>();
             let line = line.clone();
-            thread::spawn(move || {
+            // Without this thread, the line only stands still.
+            let _ = thread::Builder::new().spawn(move || {
                 while is_over.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
                     let mut line = lock(&line);
                     // The line may have been cleared permanently while this thread was waiting for the lock.

@@ -3,7 +3,7 @@
 //! A server's state lives in thread stacks, which cannot be copied or compared. Every scenario therefore runs from the
 //! start, and its messages, saves and unlocks show where a further fault can go.
 //!
-//! One worker process per core runs the scenarios. They start in a fixed order and the earliest failure wins, so the result
+//! Worker processes run the scenarios. They start in a fixed order and the earliest failure wins, so the result
 //! does not depend on the number of workers.
 
 mod parallel;
@@ -17,17 +17,17 @@ use std::collections::BTreeSet;
 use std::fmt::{self, Display, Formatter};
 use std::num::NonZero;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use labgrading::Class;
+use labgrading::early_exit::Shortage;
+use labgrading::{Class, parallelism};
 use labtrace::Verdict;
 
 use self::report::FAULTS;
 use self::space::{Candidate, Fault, Kind, Pass, passes};
 pub use self::worker::serve_search;
-use self::worker::{NoReply, Worker};
+use self::worker::{NoReply, Workers};
 use self::workloads::{DURATION, Stage, Workload};
 use crate::events::Wanted;
 use crate::support::Support;
@@ -72,16 +72,34 @@ pub enum Ending {
     Found(String),
 }
 
+/// Why a search has no verdict.
+#[derive(Debug)]
+pub enum SearchError {
+    /// The machine has ended a worker twice, or has refused to start one.
+    Shortage(Shortage),
+    /// The kit has failed, or a failure cannot be reproduced.
+    Other(String),
+}
+
 impl Search {
     /// Runs the search in worker processes: see [`serve_search`].
     ///
     /// # Errors
     ///
     /// If a worker cannot be started, or a failure cannot be reproduced.
-    pub fn run(&self, support: Support, progress: &(dyn Fn(String) + Sync)) -> Result<Conclusion, String> {
+    pub fn run(
+        &self,
+        support: Support,
+        progress: &(dyn Fn(String) + Sync),
+    ) -> Result<Conclusion, SearchError> {
         let deadline = Instant::now() + Duration::from_secs(self.seconds.into());
+        let jobs = match self.jobs {
+            Some(jobs) => jobs.get(),
+            None => parallelism::workers(parallelism::LEARNERS_LIMIT).map_err(SearchError::Other)?,
+        };
         let explore = |stage| {
-            let explorer = Explorer { search: self, stage, support, deadline, progress };
+            let workers = Workers::default();
+            let explorer = Explorer { search: self, stage, support, deadline, progress, jobs, workers };
             explorer.explore().or_else(|why| match why {
                 NoReply::Died { report, scenario } => {
                     Ok(Conclusion { report: report.trim_end().into(), ending: Ending::Found(scenario) })
@@ -125,6 +143,8 @@ struct Explorer<'a> {
     support: Support,
     deadline: Instant,
     progress: &'a (dyn Fn(String) + Sync),
+    jobs: usize,
+    workers: Workers,
 }
 
 /// A run that ends the search.
@@ -139,14 +159,14 @@ impl Explorer<'_> {
         let mut tallies = Vec::new();
         for pass in passes(self.stage, self.search.servers) {
             let (total, done) = (self.count(pass)?, AtomicUsize::new(0));
-            let stop = self.find_first(pass, |worker, candidate| {
+            let stop = self.find_first(pass, |candidate| {
                 let done = done.fetch_add(1, Ordering::Relaxed);
                 if done.is_multiple_of(PROGRESS_EVERY) {
                     (self.progress)(format!("searching {}: run {}", self.stage, Tally { pass, done, total }));
                 }
                 candidate
                     .map_err(Stop::Error)
-                    .and_then(|candidate| self.visit(worker, candidate, tallies.is_empty()))
+                    .and_then(|candidate| self.visit(candidate, tallies.is_empty()))
                     .err()
             });
             let done = stop.as_ref().map_or(done.into_inner(), |(index, _)| index + 1);
@@ -171,19 +191,21 @@ impl Explorer<'_> {
     fn find_first<R: Send>(
         &self,
         pass: Pass,
-        test: impl Fn(&mut Worker, Result<Candidate, NoReply>) -> Option<R> + Sync,
+        test: impl Fn(Result<Candidate, NoReply>) -> Option<R> + Sync,
     ) -> Option<(usize, R)> {
-        let jobs = self.search.jobs.or(thread::available_parallelism().ok()).map_or(1, NonZero::get);
-        parallel::find_first(self.candidates(pass).take_while(|_| Instant::now() < self.deadline), jobs, test)
+        parallel::find_first(
+            self.candidates(pass).take_while(|_| Instant::now() < self.deadline),
+            self.jobs,
+            test,
+        )
     }
 
     /// The number of runs in a pass; `None` if time runs out.
     fn count(&self, (workload, kinds): Pass) -> Result<Option<usize>, NoReply> {
         let Some((&kind, earlier)) = kinds.split_last() else { return Ok(Some(self.search.seeds as usize)) };
         let total = AtomicUsize::new(0);
-        let error = self.find_first((workload, earlier), |worker, candidate| {
-            let faults =
-                candidate.and_then(|candidate| self.further_faults(worker, &candidate, workload, kind));
+        let error = self.find_first((workload, earlier), |candidate| {
+            let faults = candidate.and_then(|candidate| self.further_faults(&candidate, workload, kind));
             faults.map(|faults| total.fetch_add(faults.len(), Ordering::Relaxed)).err()
         });
         error.map_or(Ok((Instant::now() < self.deadline).then_some(total.into_inner())), |(_, error)| {
@@ -197,10 +219,9 @@ impl Explorer<'_> {
             let baseline = move |seed| workload.scenario(self.stage, self.search.servers, seed);
             return Box::new((1..=self.search.seeds).map(baseline).map(Candidate::fault_free).map(Ok));
         };
-        let mut worker = Worker::default();
         Box::new(self.candidates((workload, earlier)).flat_map(move |candidate| {
             let successors = candidate.and_then(|candidate| {
-                let faults = self.further_faults(&mut worker, &candidate, workload, kind)?;
+                let faults = self.further_faults(&candidate, workload, kind)?;
                 Ok(faults
                     .into_iter()
                     .map(|(at, fault)| Ok(candidate.with(at, fault, self.support)))
@@ -212,24 +233,23 @@ impl Explorer<'_> {
 
     fn further_faults(
         &self,
-        worker: &mut Worker,
         candidate: &Candidate,
         workload: Workload,
         kind: Kind,
     ) -> Result<BTreeSet<(Duration, Fault)>, NoReply> {
         let wanted = Wanted { until: workload.faults_until(self.stage), for_stalls: kind == Kind::Stall };
-        let sites = worker.run(candidate, self.support, wanted)?.sites;
+        let sites = self.workers.run(candidate, self.support, wanted)?.sites;
         Ok(candidate.further_faults(&sites, self.stage, workload, kind))
     }
 
-    fn visit(&self, worker: &mut Worker, candidate: Candidate, is_first_pass: bool) -> Result<(), Stop> {
-        let reply = worker.run(&candidate, self.support, Wanted::default()).map_err(Stop::Error)?;
+    fn visit(&self, candidate: Candidate, is_first_pass: bool) -> Result<(), Stop> {
+        let reply = self.workers.run(&candidate, self.support, Wanted::default()).map_err(Stop::Error)?;
         let obstacle = self.obstacle(!reply.is_overdue).filter(|_| is_first_pass);
         let is = |failure: &Verdict, class: Class| failure.class == class.to_string();
         Err(match (reply.failure.map(|(failure, _)| failure), obstacle) {
             (Some(failure), _) if is(&failure, Class::NotStarted) => Stop::Unfinished(failure.summary),
             (Some(failure), _) if is(&failure, Class::KitFault) => {
-                Stop::Error(NoReply::Error(failure.report))
+                Stop::Error(NoReply::Error(SearchError::Other(failure.report)))
             }
             (Some(failure), Some(why)) if is(&failure, Class::Liveness) => Stop::Unfinished(why.into()),
             (Some(failure), _) => Stop::Failed(Box::new((candidate, failure))),
@@ -264,13 +284,17 @@ impl Explorer<'_> {
         candidate.baseline.duration =
             DURATION.min(Duration::from_secs(failure.at_us.div_ceil(1_000_000) + 1));
         let at_first = FAULTS[candidate.faults.len()];
-        let run = |candidate: &Candidate| Worker::default().run(candidate, self.support, Wanted::default());
+        let run = |candidate: &Candidate| {
+            self.workers.end_idle();
+            self.workers.run(candidate, self.support, Wanted::default())
+        };
         let (mut failure, mut outcomes) = run(&candidate)?.failure.ok_or_else(|| {
             let question = match labrpc::is_std_seeded() {
                 true => "does a `static` keep state between runs?",
                 false => "does your code iterate over a `HashMap` or `HashSet`, or use a `static`?",
             };
-            NoReply::Error(format!("a run failed, but not when repeated; {question}\n  {}", failure.summary))
+            let text = format!("a run failed, but not when repeated; {question}\n  {}", failure.summary);
+            NoReply::Error(SearchError::Other(text))
         })?;
         'shrinking: loop {
             // A timeout could be due to the missing command itself.

@@ -4,12 +4,13 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::Duration;
 
-use labgrading::early_exit;
+use labgrading::early_exit::{self, Attempt, Shortage};
 use labrpc::Recording;
 use labtrace::Verdict;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
+use super::SearchError;
 use super::space::Candidate;
 use super::workloads::DURATION;
 use crate::events::{Site, Wanted};
@@ -68,30 +69,57 @@ pub(super) enum NoReply {
         report: String,
         scenario: String,
     },
-    Error(String),
+    Error(SearchError),
 }
 
-/// Starts a worker process on demand, and replaces it when necessary.
+/// Worker processes, which start on demand, and are replaced when necessary.
 #[derive(Default)]
-pub(super) struct Worker(Option<Process>);
+pub(super) struct Workers {
+    idle: Mutex<Vec<Process>>,
+}
 
-impl Worker {
+impl Workers {
     pub(super) fn run(
-        &mut self,
+        &self,
         candidate: &Candidate,
         support: Support,
         wanted: Wanted,
     ) -> Result<Reply, NoReply> {
-        let process = self.0.take().map_or_else(Process::start, Ok);
-        let cannot_run = |error| NoReply::Error(format!("cannot run a worker process: {error}"));
-        let mut process = process.map_err(cannot_run)?;
         let request = Request { scenario: candidate.to_string(), support, wanted };
-        let Some(reply) = process.call(&request) else {
-            let status = process.child.wait().map_err(cannot_run)?;
-            let report = early_exit::report("search", Some(candidate.baseline.seed), status, "").report;
-            return Err(NoReply::Died { report, scenario: request.scenario });
+        let run = |attempt| {
+            if attempt == Attempt::Alone {
+                self.end_idle();
+            }
+            self.call(&request, candidate.baseline.seed)
         };
-        self.0 = (reply.failure.is_none() && process.runs < RUNS_PER_PROCESS).then_some(process);
+        early_exit::run_or_repeat_alone(run, Result::is_ok)
+    }
+
+    /// Ends the idle processes, so that the next run gets a new one.
+    pub(super) fn end_idle(&self) {
+        self.idle.lock().clear();
+    }
+
+    fn call(&self, request: &Request, seed: u64) -> Result<Reply, NoReply> {
+        let cannot_run = |error| {
+            NoReply::Error(match Shortage::of_spawn(&error) {
+                Some(shortage) => SearchError::Shortage(shortage),
+                None => SearchError::Other(format!("cannot run a worker process: {error}")),
+            })
+        };
+        let idle = self.idle.lock().pop();
+        let mut process = idle.map_or_else(Process::start, Ok).map_err(cannot_run)?;
+        let Some(reply) = process.call(request) else {
+            let status = process.child.wait().map_err(cannot_run)?;
+            if let Some(shortage) = Shortage::of_status(status) {
+                return Err(NoReply::Error(SearchError::Shortage(shortage)));
+            }
+            let report = early_exit::report("search", Some(seed), status, "").report;
+            return Err(NoReply::Died { report, scenario: request.scenario.clone() });
+        };
+        if reply.failure.is_none() && process.runs < RUNS_PER_PROCESS {
+            self.idle.lock().push(process);
+        }
         Ok(reply)
     }
 }

@@ -24,14 +24,11 @@ use super::outcome::{NotBuilt, Refused, Status, SubmissionOutcome};
 use super::partial_credit::{Shares, count_seeds};
 use super::sandboxes::{self, Layer, Permission};
 use super::unscored::Unscored;
-use super::{blame, kit_hash, reference};
+use super::{kit_hash, reference};
 use crate::class::intake::submission::Submission;
 use crate::class::overview::table;
 use crate::class::results_folder::plan::Plan;
 use crate::stderr::{folded, say};
-
-/// With less free space than this, a submission that is only a little larger than the reference may fail to build.
-const SPACE_MIN: u64 = 256 << 20;
 
 /// What to do if the kit builds, but in no sandbox.
 const HIDDEN_BY_SANDBOX: &str = "Nothing was graded. The kit does build outside the sandbox, which sees only Cargo's `config.toml` or \
@@ -48,13 +45,17 @@ enum Ran {
         source: String,
         /// A kit file that changed during the run.
         changed: Option<PathBuf>,
-        /// The tests whose process ended without a verdict.
+        /// The tests whose process ended without a verdict, also when it ran alone.
         died: Vec<Test>,
     },
     /// The tests could not be built, because of an error in the code or one of the stated limits.
     Refused(Refused),
-    /// The build failed with these errors, which have no place in the code.
-    Failed(String),
+    /// The build has failed twice, with errors that have no place in the code.
+    Failed {
+        errors: String,
+        /// True if the kit has itself seen a shortage, such as a full disk.
+        is_machine: bool,
+    },
     /// The kit could not run the tests that were built.
     KitTrouble(String),
 }
@@ -65,7 +66,7 @@ impl Ran {
         match self {
             Ran::Graded { died, .. } => !died.is_empty(),
             Ran::Refused(_) | Ran::KitTrouble(_) => false,
-            Ran::Failed(_) => true,
+            Ran::Failed { .. } => true,
         }
     }
 }
@@ -218,39 +219,40 @@ impl<'a> Grader<'a> {
             return Ok(SubmissionOutcome::NothingToGrade);
         }
         let overlay = overlay(submission);
-        as_far_as_built(self.tests.clone(), |tests| {
-            blame::confirmed(
-                || self.attempt(&overlay, tests, credit),
-                Ran::is_doubtful,
-                |ran| self.check_machine(tests, ran),
-            )
-        })
+        as_far_as_built(self.tests.clone(), |tests| self.controlled_attempt(&overlay, tests, credit))
     }
 
-    /// Fails unless the reference gets through the step at which a submission's `tests` have failed.
-    fn check_machine(&self, tests: &[&Test], ran: &Ran) -> Result<(), Error> {
-        let died: Vec<&Test> = match ran {
-            Ran::Graded { died, .. } => died.iter().collect(),
-            _ => Vec::new(),
-        };
-        let mut checked = self.try_reference(tests, &died);
-        if matches!(&checked, Err(error) if !matches!(error, Error::Interrupted(_))) {
-            // The submission may have filled the disk, or damaged what was built.
-            checked = self.tree.discard_what_was_built().and_then(|()| self.try_reference(tests, &died));
+    /// Like [`Grader::attempt`]. A build or a test that has died counts only if the reference then succeeds at the same.
+    fn controlled_attempt(
+        &self,
+        submission: &Overlay,
+        tests: &[&Test],
+        credit: Credit,
+    ) -> Result<Ran, Error> {
+        let ran = self.attempt(submission, tests, credit)?;
+        if !ran.is_doubtful() {
+            return Ok(ran);
         }
-        let cause = match checked {
-            Ok(()) | Err(Error::Interrupted(_)) => return checked,
-            Err(Error::CompilerEnded { text, .. }) => text,
-            Err(error) => error.to_string(),
-        };
-        Err(Error::Kit(folded(&format!(
-            "this machine cannot grade the reference either, so the submission got no score. Free some disk space or \
-             memory, and repeat the command.\nThe cause: {cause}"
-        ))))
+        // A disk can have room again by the time of the control.
+        if !matches!(ran, Ran::Failed { is_machine: true, .. }) {
+            match self.run_control(tests, &ran) {
+                Ok(()) => return Ok(ran),
+                Err(interrupted @ Error::Interrupted(_)) => return Err(interrupted),
+                Err(_) => {}
+            }
+        }
+        // An earlier submission may have filled the disk, or damaged what was built. So may this one.
+        self.tree.discard_what_was_built()?;
+        let ran = self.attempt(submission, tests, credit)?;
+        if ran.is_doubtful() {
+            self.tree.discard_what_was_built()?;
+            self.run_control(tests, &ran).map_err(without_control)?;
+        }
+        Ok(ran)
     }
 
-    /// Builds the reference for `tests`, and runs it on those that have `died`.
-    fn try_reference(&self, tests: &[&Test], died: &[&Test]) -> Result<(), Error> {
+    /// Builds the reference for `tests`, and runs it on those whose process has died in `ran`.
+    fn run_control(&self, tests: &[&Test], ran: &Ran) -> Result<(), Error> {
         let kit = self.work_tree().1;
         let build = |overlay: &Overlay| {
             self.tree.lay_over(overlay)?;
@@ -261,18 +263,25 @@ impl<'a> Grader<'a> {
             Err(Error::DoesNotCompile { .. }) => build(&Overlay::default())?,
             built => built?,
         };
-        if let Some(free) = disk::free_space(kit.target()).filter(|free| *free < SPACE_MIN) {
-            return Err(Error::Kit(format!(
-                "only {} MiB are free in {}",
-                free >> 20,
-                kit.target().display()
-            )));
+        let Ran::Graded { died, .. } = ran else {
+            // A submission that is only a little larger than the reference may not fit.
+            return match disk::is_nearly_full(kit.target()) {
+                true => Err(Error::Machine(format!("the disk of {} is nearly full", kit.target().display()))),
+                false => Ok(()),
+            };
+        };
+        let binaries = binaries.verdicts_only();
+        for test in died {
+            for seeds in self.seeds(test) {
+                if runner::failure_of(test, &binaries, seeds)?.is_some_and(|grade| !grade.has_verdict()) {
+                    return Err(Error::Machine(format!(
+                        "the process of {} ended without a verdict",
+                        test.id
+                    )));
+                }
+            }
         }
-        let grades = runner::all(died, &binaries.verdicts_only(), |test| self.seeds(test)[0], |_| {})?;
-        match grades.died().first() {
-            Some(test) => Err(Error::Kit(format!("the process of {} was killed", test.id))),
-            None => Ok(()),
-        }
+        Ok(())
     }
 
     /// Everything that determines whether the kit must be rebuilt.
@@ -302,7 +311,8 @@ impl<'a> Grader<'a> {
                 let mut errors = String::new();
                 match self.build(&inside, &self.tests, &mut errors) {
                     Ok(_) => marker.set()?,
-                    Err(interrupted @ Error::Interrupted(_)) => return Err(interrupted),
+                    // The next sandbox is weaker, and must not be chosen because a disk was full.
+                    Err(error @ (Error::Interrupted(_) | Error::Machine(_))) => return Err(error),
                     Err(error) => {
                         let errors = if errors.trim().is_empty() { error.to_string() } else { errors };
                         failures.push(format!(
@@ -378,7 +388,7 @@ impl<'a> Grader<'a> {
         let refused = |status, errors| Ok(Ran::Refused(Refused { status, errors }));
         match built {
             Ok(binaries) => match self.run(tests, &binaries, credit) {
-                Err(Error::Kit(text)) => {
+                Err(Error::Kit(text) | Error::Machine(text)) => {
                     // The next submission must not be affected.
                     self.tree.discard_what_was_built()?;
                     Ok(Ran::KitTrouble(text))
@@ -395,9 +405,12 @@ impl<'a> Grader<'a> {
                 refused(status, lint::describe(&refusals))
             }
             Err(Error::NotRepeatable(why)) => refused(Status::NotAllowed, format!("error: {why}\n")),
-            Err(Error::DoesNotCompile { .. }) => Ok(Ran::Failed(errors)),
-            Err(Error::CompilerEnded { text, .. } | Error::NeverStarts(text) | Error::Kit(text)) => {
-                Ok(Ran::Failed(format!("error: {text}\n{errors}")))
+            Err(Error::DoesNotCompile { .. }) => Ok(Ran::Failed { errors, is_machine: false }),
+            Err(Error::CompilerEnded { text, .. } | Error::Kit(text)) => {
+                Ok(Ran::Failed { errors: format!("error: {text}\n{errors}"), is_machine: false })
+            }
+            Err(Error::Machine(text)) => {
+                Ok(Ran::Failed { errors: format!("error: {text}\n"), is_machine: true })
             }
             Err(error) => Err(error),
         }
@@ -483,7 +496,7 @@ fn as_far_as_built(
             }
             Ran::KitTrouble(text) => return Ok(SubmissionOutcome::KitTrouble(text)),
             Ran::Refused(refused) => refused,
-            Ran::Failed(errors) => Refused { status: Status::DoesNotCompile, errors },
+            Ran::Failed { errors, .. } => Refused { status: Status::DoesNotCompile, errors },
         };
         // Optional stages come late in the catalogue, so the last test may not belong to the highest lab.
         let is_tested = |lab: &&str| tests.iter().any(|test| test.lab() == *lab);
@@ -494,6 +507,19 @@ fn as_far_as_built(
         }
         not_built = Some(NotBuilt { lab: last.into(), errors: refused.errors });
     }
+}
+
+/// The error for a control that has failed with `error`.
+fn without_control(error: Error) -> Error {
+    let cause = match error {
+        Error::Interrupted(_) => return error,
+        Error::CompilerEnded { text, .. } => text,
+        other => other.to_string(),
+    };
+    Error::Machine(folded(&format!(
+        "this machine cannot grade the reference either, so the submission got no score. Free some disk space or \
+         memory, and repeat the command.\nThe cause: {cause}"
+    )))
 }
 
 /// The error for a kit that does not compile even without a submission.

@@ -3,7 +3,6 @@
 //! `grader.rs` does that in one of `sandboxes.rs`, and `control.rs` runs the reference on the tests that they fail. The result is in
 //! `unscored.rs`.
 
-mod blame;
 pub(crate) mod build_doubt;
 pub(crate) mod control;
 pub(crate) mod facts;

@@ -5,13 +5,14 @@
 
 use std::io::{self, BufRead, IsTerminal, Read};
 use std::sync::mpsc::Sender;
-use std::thread;
 use std::time::Duration;
 
 use crossterm::event::{self, Event as TerminalEvent};
 
 use super::guide::Update;
 use super::keys::{self, Key};
+use crate::error::Error;
+use crate::threads;
 
 pub(super) enum Event {
     Key(Key),
@@ -26,8 +27,8 @@ pub(super) enum Event {
 }
 
 /// Forwards the keys and size changes of a terminal in raw mode. Pasted text is dropped.
-pub(super) fn forward_terminal(queue: Sender<Event>) {
-    thread::spawn(move || {
+pub(super) fn forward_terminal(queue: Sender<Event>) -> Result<(), Error> {
+    threads::spawn(move || {
         loop {
             let events = match read_terminal() {
                 Ok(events) => events,
@@ -35,7 +36,8 @@ pub(super) fn forward_terminal(queue: Sender<Event>) {
             };
             events.into_iter().try_for_each(|event| queue.send(event))?;
         }
-    });
+    })?;
+    Ok(())
 }
 
 /// Waits for the next events.
@@ -56,19 +58,20 @@ fn read_terminal() -> io::Result<Vec<Event>> {
 
 /// Forwards the signals after which the terminal must be restored or set up again. SIGINT has its own handler.
 #[cfg(unix)]
-pub(super) fn forward_signals(queue: Sender<Event>) -> io::Result<()> {
+pub(super) fn forward_signals(queue: Sender<Event>) -> Result<(), Error> {
     use signal_hook::consts::{SIGCONT, SIGHUP, SIGTERM};
 
-    let mut signals = signal_hook::iterator::Signals::new([SIGCONT, SIGHUP, SIGTERM])?;
+    let mut signals = signal_hook::iterator::Signals::new([SIGCONT, SIGHUP, SIGTERM])
+        .map_err(|error| Error::Kit(format!("cannot handle signals: {error}")))?;
     let event = |signal| if signal == SIGCONT { Event::Continued } else { Event::Key(Key::Quit) };
-    thread::spawn(move || signals.forever().try_for_each(|signal| queue.send(event(signal))));
+    threads::spawn(move || signals.forever().try_for_each(|signal| queue.send(event(signal))))?;
     Ok(())
 }
 
 /// Forwards `q` when there is no interactive screen. In a terminal, it must be alone on its line, so that a paste does not
 /// quit.
-pub(super) fn forward_quit(queue: Sender<Event>) {
-    thread::spawn(move || {
+pub(super) fn forward_quit(queue: Sender<Event>) -> Result<(), Error> {
+    threads::spawn(move || {
         let input = io::stdin().lock();
         let has_quit = match input.is_terminal() {
             true => input
@@ -78,5 +81,6 @@ pub(super) fn forward_quit(queue: Sender<Event>) {
             false => input.bytes().map_while(Result::ok).any(|byte| byte == b'q'),
         };
         has_quit.then(|| queue.send(Event::Key(Key::Quit)))
-    });
+    })?;
+    Ok(())
 }

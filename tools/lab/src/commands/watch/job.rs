@@ -59,7 +59,7 @@ impl Job {
         command.stdin(stdin).stdout(writer.try_clone()?).stderr(writer);
         let (sender, lines) = mpsc::channel();
         let errors = sender.clone();
-        let thread = thread::spawn(move || {
+        let thread = thread::Builder::new().spawn(move || {
             let last_port = previous.and_then(|thread| thread.join().ok()?);
             let port = if is_server { free_port(last_port.unwrap_or(DEBUGGER_PORT)) } else { None };
             if let Err(error) = command.args(port.map(|port| format!("--port={port}"))).status() {
@@ -67,10 +67,10 @@ impl Job {
                 let _ = errors.send(format!("cannot start it: {error}"));
             }
             port
-        });
-        thread::spawn(move || {
+        })?;
+        thread::Builder::new().spawn(move || {
             BufReader::new(reader).lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
-        });
+        })?;
         Ok(Job {
             output: Output { text: format!("$ cargo lab {}\n", arguments.join(" ")), ..Output::default() },
             arguments,

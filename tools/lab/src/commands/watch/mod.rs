@@ -38,7 +38,7 @@ use crate::terminal::{self, Size, interrupt, put};
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[String]) -> Result<u8, Error> {
     let named = if names.is_empty() { Vec::new() } else { catalog.select(names)? };
     let (queue, events) = mpsc::channel();
-    let result = thread::scope(|scope| {
+    thread::scope(|scope| {
         let mut scheduler = Scheduler::new(scope, catalog, kit, queue.clone());
         let mut guide = Guide::new(catalog);
         scheduler.announce_version(&mut guide);
@@ -48,20 +48,21 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[String]) -> Result<u8, 
             [.., last] => guide.choose(Choice::of_stage(last.stage())),
         }
         if !(FullScreen::is_available() && terminal::can_rewrite()) {
-            events::forward_quit(queue);
+            events::forward_quit(queue)?;
             print_results(&mut scheduler, guide, &events);
-            return Ok(());
+            return Ok(PASSED);
         }
         #[cfg(unix)]
         events::forward_signals(queue.clone())?;
-        events::forward_terminal(queue);
+        events::forward_terminal(queue)?;
         match interact(&mut scheduler, Session::new(catalog, kit, guide), &events) {
+            Err(error) if FullScreen::is_available() => {
+                Err(Error::Kit(format!("cannot use the terminal: {error}")))
+            }
             // Closing the terminal is a way to quit.
-            Err(_) if !FullScreen::is_available() => Ok(()),
-            result => result,
+            _ => Ok(PASSED),
         }
-    });
-    result.map(|()| PASSED).map_err(|error| Error::Kit(format!("cannot use the terminal: {error}")))
+    })
 }
 
 /// The main loop without an interactive screen. It prints each new report or next step, and the final count.
@@ -77,7 +78,7 @@ fn print_results<'a>(scheduler: &mut Scheduler<'_, 'a>, mut guide: Guide<'a>, ev
         }
         if mem::take(&mut has_news) {
             scheduler.publish(&guide);
-            scheduler.start_round(&guide);
+            scheduler.start_round(&mut guide);
             let screen = guide.screen();
             put(show::watch_warnings(&screen.warnings[warnings..]));
             warnings = screen.warnings.len();
@@ -114,7 +115,7 @@ fn interact<'a>(
         }
         if mem::take(&mut has_news) {
             scheduler.publish(&session.guide);
-            scheduler.start_round(&session.guide);
+            scheduler.start_round(&mut session.guide);
         }
         let progress = scheduler.running().map(|version| {
             let queued =

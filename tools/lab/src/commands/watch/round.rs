@@ -61,6 +61,11 @@ impl<'a> Round<'a> {
             Ok(()) | Err(Error::Interrupted(_)) => {}
             // The error may be due to a file that was saved during the build.
             Err(_) if Snapshot::take(self.kit) != self.files => {}
+            Err(error @ (Error::Machine(_) | Error::CompilerEnded { is_certain: false, .. })) => {
+                publish(Update::Failed(format!(
+                    "{error}\nTo try again, save a file, or restart this command.\n{errors}"
+                )));
+            }
             Err(error) => publish(Update::Failed(if errors.is_empty() { error.to_string() } else { errors })),
         }
     }

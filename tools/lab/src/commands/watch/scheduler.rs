@@ -17,6 +17,7 @@ use crate::kit::{Code, Kit};
 use crate::run::next_step::{Version, Work, write_shown};
 use crate::run::saved_grades::SavedGrades;
 use crate::terminal::interrupt;
+use crate::threads;
 
 /// Runs one round at a time, on its own thread.
 pub(super) struct Scheduler<'scope, 'a> {
@@ -113,7 +114,7 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
     }
 
     /// Starts the guide's next batch, unless a round is running.
-    pub(super) fn start_round(&mut self, guide: &Guide<'a>) {
+    pub(super) fn start_round(&mut self, guide: &mut Guide<'a>) {
         let tests = if self.running.is_none() { guide.next_batch() } else { Vec::new() };
         if !tests.is_empty() {
             interrupt::clear_cancellation();
@@ -128,7 +129,11 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
             );
             let reporter = Reporter(self.queue.clone());
             self.running = Some(guide.work().version.clone());
-            self.thread = Some(self.scope.spawn(move || round.run(&|update| reporter.publish(update))));
+            // If the thread is refused, dropping `reporter` ends the round.
+            match threads::spawn_scoped(self.scope, move || round.run(&|update| reporter.publish(update))) {
+                Ok(thread) => self.thread = Some(thread),
+                Err(refused) => self.deliver(guide, Update::Failed(refused.to_string())),
+            }
         }
     }
 

@@ -164,7 +164,7 @@ impl Writer<'_> {
             Ok(submission) => {
                 self.grader.prepare()?;
                 match self.questions(name, &submission, position) {
-                    Err(Error::Kit(why)) => {
+                    Err(Error::Kit(why) | Error::Machine(why)) => {
                         // The next run tries again.
                         input.clear();
                         (Vec::new(), vec![format!("the kit failed on this submission: {why}")])
