@@ -135,6 +135,10 @@ pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result
         let mut before = grade_all(&stored, &unscored).unwrap_or_else(|_| reports.clone());
         // An adjustment may also make up for a penalty that this command adds.
         for (old, new) in before.iter_mut().zip(&reports) {
+            // The adjustment itself has settled a fault of the kit.
+            if !old.has_score() {
+                old.clone_from(new);
+            }
             old.deduction.percent_off = old.deduction.percent_off.max(new.deduction.percent_off);
         }
         let new = &mut plan.decisions;

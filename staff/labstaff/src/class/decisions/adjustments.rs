@@ -84,7 +84,9 @@ impl Adjustments {
         rows::check_comments(&new.0, heading, &new.contents(&[])).map_err(refusal)?;
         let matches = match_rows(&new.0, authors).map_err(refusal)?;
         matches.check_reasons().map_err(refusal)?;
-        match &matches.unused(class.iter().map(|one| &one.facts))[..] {
+        // An adjustment settles a fault of the kit, and so gives that submission a score.
+        let others = class.iter().filter(|one| one.verdicts.kit_faults().is_empty());
+        match &matches.unused(others.map(|one| &one.facts))[..] {
             [] if table.rows.len() == 1 => Ok(Adjustments::default()),
             [] => Ok(new),
             unused => Err(refusal(unused.join(";\n"))),

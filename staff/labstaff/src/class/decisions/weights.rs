@@ -67,6 +67,10 @@ impl Weights {
         self.0.contains_key(test)
     }
 
+    pub(crate) fn waives(&self, test: &str) -> bool {
+        self.0.get(test).is_some_and(|weight| weight.points == 0 || weight.is_full)
+    }
+
     /// Each test, and its weight in command-line syntax.
     pub(super) fn values(&self) -> impl Iterator<Item = (&str, String)> {
         let value = |weight: &Weight| if weight.is_full { "full".into() } else { weight.points.to_string() };

@@ -57,7 +57,8 @@ download. Upload it with \"Re-Upload Submissions\" in Canvas, or \"Upload multip
 zip\" in Moodle.
 
 Read the summary on standard error before you upload. It lists zeros, replaced grades, ignored source files, missing or \
-unused late days, and submissions that were skipped or not matched. A skipped submission has no score in any format.
+unused late days, and submissions that were skipped or not matched. A submission that was skipped, or that has a kit error, has no \
+score in any format.
 
 Exit codes: 0 printed; 2 usage error; 3 the kit or the machine failed, or classroom50 lacks a score.";
 
@@ -137,12 +138,6 @@ pub(crate) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), E
             graded.len(),
             arguments.out.display(),
             graded[0].name
-        )));
-    }
-    if let Some(failed) = graded.iter().find(|graded| graded.status == "kit-trouble") {
-        return Err(Error::Kit(format!(
-            "{} has no points, because the kit or the machine failed; grade it again: {}",
-            failed.name, failed.note
         )));
     }
     let mut summary = Summary::of(&class, &arguments.out, graded);

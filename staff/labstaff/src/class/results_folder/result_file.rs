@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::details::{self, Details};
 use crate::class::decisions::weights::rescore;
 use crate::class::scores::report::Report;
+use crate::class::verdicts::outcome::Status;
 use crate::class::verdicts::unscored::{Unscored, Verdicts};
 use crate::folder::{entries, file_name};
 
@@ -47,7 +48,12 @@ impl ResultFile {
     /// The input of `Scoring::grade`.
     pub(crate) fn unscored(&self) -> Unscored {
         let credit = self.shown.deduction.policy.map(|policy| policy.credit);
-        Unscored { facts: self.shown.facts.clone(), verdicts: self.verdicts.clone(), credit }
+        let mut facts = self.shown.facts.clone();
+        // The file shows `graded` while a decision settles the fault.
+        if !self.verdicts.kit_faults().is_empty() {
+            facts.status = Status::KitTrouble;
+        }
+        Unscored { facts, verdicts: self.verdicts.clone(), credit }
     }
 
     pub(crate) fn details(&self) -> Option<Details> {

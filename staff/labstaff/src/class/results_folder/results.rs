@@ -270,7 +270,7 @@ pub(crate) fn check_kit_errors(reports: &[Report]) -> Result<(), Error> {
     match reports.iter().filter(|report| report.facts.status == Status::KitTrouble).count() {
         0 => Ok(()),
         failed => Err(Error::Kit(format!(
-            "{failed} of {} submissions failed through no fault of their own; see their results",
+            "{failed} of {} submissions have no score, because the kit or the machine failed.\n`export` leaves them out.",
             reports.len()
         ))),
     }

@@ -25,6 +25,21 @@ pub(crate) fn notes(plan: &Plan, out: &Path, name: &str, report: &Report) -> Vec
     };
     if report.facts.status == Status::Skipped {
         add(format!("skipped: {}:", report.facts.note), regrade.in_place("cargo"));
+    } else if report.facts.status == Status::KitTrouble {
+        let faults: Vec<&str> =
+            report.tests.iter().filter(|test| test.is_kit_fault()).map(|test| &*test.id).collect();
+        if faults.is_empty() {
+            add("the machine or the kit failed. To grade it again, run:".into(), regrade.in_place("cargo"));
+        } else {
+            add(
+                format!(
+                    "the kit fails in {}, each time. If you give this student an adjustment, even of 0, that earns \
+                     nothing, and the other tests count. Or waive it for the whole class:",
+                    shortened(&faults)
+                ),
+                regrade.with_waivers(&faults),
+            );
+        }
     } else if !report.facts.other_versions.is_empty()
         && report.tests.iter().any(|test| test.points < Some(test.max_points))
     {
@@ -104,6 +119,11 @@ impl Regrade<'_> {
             self.out,
             self.plan.secret.as_deref(),
         )
+    }
+
+    fn with_waivers(&self, tests: &[&str]) -> String {
+        let weights: String = tests.iter().map(|test| format!(" --weight {test}=full")).collect();
+        format!("    cargo lab collect {}{weights}", quoted(self.out))
     }
 
     /// Results with other options cannot share a folder.

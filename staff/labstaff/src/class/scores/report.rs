@@ -16,7 +16,7 @@ use crate::stderr::shortened;
 pub(crate) struct Report {
     #[serde(flatten)]
     pub(crate) facts: Facts,
-    /// The grade, from which every screen and export derives. `None` if it was skipped, or if the kit failed.
+    /// The grade, from which every screen and export derives. `None` if it was skipped, or if the kit failed and no decision settles that.
     pub(crate) points: Option<u32>,
     #[serde(flatten)]
     pub(crate) deduction: Deduction,

@@ -55,7 +55,13 @@ impl Scoring {
             }
             Penalties::Released(deductions) => deductions.get(name).cloned().unwrap_or_default(),
         };
-        let mut report = Report::of(unscored, deduction);
+        let faults = unscored.verdicts.kit_faults();
+        let is_settled =
+            self.adjustments.contains_key(name) || faults.iter().all(|test| self.weights.waives(test));
+        let mut report = match !faults.is_empty() && is_settled {
+            true => Report::of(&unscored.despite_kit_faults(), deduction),
+            false => Report::of(unscored, deduction),
+        };
         self.weights.apply(&mut report, unscored.credit)?;
         report.adjust(self.adjustments.get(name).cloned().unwrap_or_default());
         Ok(report)

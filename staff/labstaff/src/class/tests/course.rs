@@ -209,6 +209,21 @@ impl Grading for FakeGrader<'_> {
                     .sum();
             }
         }
+        // The file `kit-fault` names a submission, and a test in which the kit fails.
+        let fault = std::fs::read_to_string(self.course.path("kit-fault")).unwrap_or_default();
+        if let Some(id) = fault.strip_prefix(name) {
+            unscored.facts.status = Status::KitTrouble;
+            for test in &mut unscored.verdicts.tests {
+                test.points = None;
+                if test.id == id.trim() {
+                    test.passed = Some(false);
+                    test.class = Some(Class::KitFault);
+                }
+            }
+            for stage in &mut unscored.verdicts.stages {
+                stage.points = None;
+            }
+        }
         Ok((unscored, outcome))
     }
 }

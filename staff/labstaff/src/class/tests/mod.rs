@@ -10,6 +10,7 @@ mod decisions;
 mod defaults;
 mod feedback;
 mod folders;
+mod kit_faults;
 mod matching;
 mod random;
 mod reuse;

@@ -60,6 +60,10 @@ impl Score {
         self.class != Some(Class::NotJudged)
     }
 
+    pub(crate) fn is_kit_fault(&self) -> bool {
+        self.class == Some(Class::KitFault)
+    }
+
     pub(crate) fn has_passed(&self) -> bool {
         self.passed == Some(true)
     }
@@ -108,9 +112,35 @@ impl Unscored {
         let verdicts = Verdicts { tests, stages, max_points, not_judged };
         Unscored { facts, verdicts, credit: Some(credit) }
     }
+
+    /// This result as a graded one: a test with a fault of the kit earns nothing, and the others count.
+    pub(crate) fn despite_kit_faults(&self) -> Unscored {
+        let mut settled = self.clone();
+        settled.facts.status = Status::Graded;
+        let Verdicts { tests, stages, .. } = &mut settled.verdicts;
+        for test in tests.iter_mut() {
+            if test.is_kit_fault() {
+                test.share = None;
+            }
+            test.points = Some(match test.share {
+                Some(share) => share.of_points(test.max_points),
+                None if test.has_passed() => test.max_points,
+                None => 0,
+            });
+        }
+        for stage in stages {
+            stage.points = sum(&stage.id, tests).map_or(Some(0), |sum| sum.points);
+        }
+        settled
+    }
 }
 
 impl Verdicts {
+    /// The IDs of the tests in which a fault of the kit has recurred.
+    pub(crate) fn kit_faults(&self) -> Vec<&str> {
+        self.tests.iter().filter(|test| test.is_kit_fault()).map(|test| test.id.as_str()).collect()
+    }
+
     pub(crate) fn test(&self, id: &str) -> Option<&Score> {
         self.tests.iter().find(|test| test.id == id)
     }
