@@ -109,7 +109,7 @@ impl Debug for PersistentState {
             write!(f, "snapshot to {}, ", self.last_included)?;
         }
         f.write_str("log ")?;
-        write_entries(f, self.last_included.index + 1, &self.log)
+        write_entries(f, self.last_included.index.saturating_add(1), &self.log)
     }
 }
 

@@ -72,7 +72,7 @@ impl Trace {
             EventKind::Saved(saved) => {
                 let letter = self.group_of(event.node).map_or(PLAIN, |group| group.letter);
                 let vote = saved.vote.map_or("no vote".into(), |of| format!("vote for {letter}{of}"));
-                let last = saved.covered.index + saved.kept + saved.log.len();
+                let last = saved.last_index();
                 let log = if last == 0 { "no entries".into() } else { format!("entries up to {last}") };
                 let gap = if event.leaves_gap() { WITHOUT_SNAPSHOT } else { "" };
                 (me.into(), format!("saves term {}, {vote}, {log}{gap}", saved.term))

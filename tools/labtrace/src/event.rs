@@ -182,6 +182,23 @@ pub struct Saved {
     pub log: Vec<(Term, Bytes)>,
 }
 
+impl Saved {
+    /// The index of the first entry of `log`. A buggy server may save any index, so the addition saturates.
+    pub(crate) fn first_new(&self) -> Index {
+        self.covered.index.saturating_add(self.kept + 1)
+    }
+
+    /// The index of the last entry on disk.
+    pub(crate) fn last_index(&self) -> Index {
+        self.covered.index.saturating_add(self.kept + self.log.len())
+    }
+
+    /// The entries of `log`, with their indexes.
+    pub(crate) fn new_entries(&self) -> impl Iterator<Item = (Index, &(Term, Bytes))> {
+        (self.first_new()..=Index::MAX).zip(&self.log)
+    }
+}
+
 /// An operation invoked by a client.
 #[derive(Clone, Debug)]
 pub struct Call {

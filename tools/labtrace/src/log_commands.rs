@@ -122,7 +122,7 @@ impl Trace {
     /// Finds the requests behind the entries that first appear in the save at index `save`.
     fn attribute_entries(&self, save: usize, saved: &Saved, pending: &mut Vec<usize>, found: &mut Proposals) {
         let group = self.first_peer(self.events[save].node);
-        let entries = (saved.covered.index + saved.kept + 1..).zip(&saved.log);
+        let entries = saved.new_entries();
         let entries = entries.map(|(index, (term, command))| (EntryId { index, term: *term }, command));
         let new = Vec::from_iter(
             entries.filter(|(id, command)| found.seen.insert((group, *id, (*command).clone()))),

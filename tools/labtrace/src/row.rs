@@ -197,6 +197,9 @@ impl Row<'_> {
     }
 }
 
+/// A trace file holds fewer log entries than this for one event.
+pub(crate) const ENTRIES_MAX: usize = 1 << 40;
+
 impl Event {
     /// The first and last index of the log entries that it concerns, or 0 if there are none; for a stall, 0 and its
     /// duration in microseconds.
@@ -208,21 +211,20 @@ impl Event {
             Outline::Snapshot { covered, .. } => (1, covered.index),
             _ => (0, 0),
         };
-        match &self.deed {
+        let (first, last) = match &self.deed {
             EventKind::Sent(message) => match &message.said {
                 Payload::Request(request) => range(request),
                 Payload::Reply { to, is_positive: true, .. } => range(to),
                 _ => (0, 0),
             },
-            EventKind::Saved(saved) if !saved.log.is_empty() => {
-                let before = saved.covered.index + saved.kept;
-                (before + 1, before + saved.log.len())
-            }
+            EventKind::Saved(saved) if !saved.log.is_empty() => (saved.first_new(), saved.last_index()),
             EventKind::Took(EntryId { index, .. }) | EventKind::Applied { index, .. } => (*index, *index),
             EventKind::AppliedSnapshot(EntryId { index, .. }) => (1, *index),
             EventKind::Stalled(stall) => (0, (stall.until - self.at).as_micros() as usize),
             _ => (0, 0),
-        }
+        };
+        // A buggy server may name any index. The event's text still shows it.
+        if last < ENTRIES_MAX - 1 { (first, last) } else { (0, 0) }
     }
 }
 

@@ -238,6 +238,9 @@ impl ServerState {
     }
 }
 
+/// No traced log is longer. A buggy server may name any index.
+const LENGTH_MAX: usize = 1 << 20;
+
 impl Log {
     /// The change made by the last event: an index, and the terms of the entries from that index on. An unknown term
     /// is 0.
@@ -273,7 +276,8 @@ impl Log {
 
     fn put(&mut self, entry: EntryId) {
         let known = self.terms.get(&entry.index).copied();
-        if entry.index == 0 || known == Some(entry.term) {
+        let is_beyond_any_log = entry.index.saturating_sub(self.covered) > LENGTH_MAX;
+        if entry.index == 0 || is_beyond_any_log || known == Some(entry.term) {
             return;
         }
         if known.is_some() {
@@ -289,19 +293,19 @@ impl Log {
     }
 
     fn end_with(&mut self, last: EntryId) {
-        self.drop_from(last.index + 1);
+        self.drop_from(last.index.saturating_add(1));
         self.put(last);
     }
 
     pub(crate) fn save(&mut self, saved: &Saved) {
-        let first_new = saved.covered.index + saved.kept + 1;
+        let first_new = saved.first_new();
         if self.covered != saved.covered.index {
             self.covered = saved.covered.index;
-            self.terms = self.terms.split_off(&(self.covered + 1));
+            self.terms = self.terms.split_off(&self.covered.saturating_add(1));
         }
         self.drop_from(first_new);
         if !saved.log.is_empty() {
-            self.terms.extend((first_new..).zip(saved.log.iter().map(|(term, _)| *term)));
+            self.terms.extend(saved.new_entries().map(|(index, (term, _))| (index, *term)));
             self.touch(first_new);
         }
     }

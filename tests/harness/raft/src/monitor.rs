@@ -18,6 +18,7 @@ use crate::checks::{
 use crate::decoder::RaftFact;
 use crate::entry_id::entry_id;
 use crate::message::{RaftReply, RaftRequest};
+use crate::ranges::Ranges;
 
 /// Checks every event of one cluster.
 pub struct Monitor {
@@ -31,6 +32,7 @@ pub struct Monitor {
     checks_costs: Cell<bool>,
     /// The number of commands that servers have accepted.
     started: Cell<usize>,
+    ranges: Ranges,
     /// Observers that receive each event before the checks.
     pub(crate) before: Rc<Observers>,
     /// Observers that receive each event after the checks.
@@ -114,6 +116,7 @@ impl Monitor {
             is_on: Cell::new(true),
             checks_costs: Cell::new(true),
             started: Cell::default(),
+            ranges: Ranges::of_cluster(context),
             before: Rc::default(),
             after: Observers::default(),
         })
@@ -250,6 +253,7 @@ impl Monitor {
     /// Checks the result of a successful `start` call made at `asked`.
     pub(crate) fn started(&self, of: Incarnation, asked: Option<Stamp>, started: EntryId, command: &Command) {
         self.started.set(self.started.get() + 1);
+        self.ranges.check_taken(self.nodes().of(of.server), started);
         self.check(&RaftEvent::Started { of, started, command });
         self.inner.borrow_mut().checkers.information_flow.answered(of.server, asked, started.term);
     }
@@ -291,6 +295,7 @@ impl Monitor {
     /// Checks a message that a service has received.
     pub fn applied(&self, by: Incarnation, message: &ApplyMsg) {
         self.context.world().note_fact(self.nodes().of(by.server), || RaftFact::Applied(message.clone()));
+        self.ranges.check_applied(self.nodes().of(by.server), message);
         self.check(&RaftEvent::Applied { by, message });
     }
 
@@ -440,6 +445,7 @@ impl Monitor {
 
 impl Observer for Monitor {
     fn observe(&self, event: &Event<'_>) {
+        self.ranges.observe(event);
         self.before.observe(event);
         self.inner.borrow_mut().checkers.information_flow.follow(event.what);
         match event.what {

@@ -124,7 +124,7 @@ impl<'a> Search<'a> {
                     latest = request_in(&self.events[*sent]).map(|(_, request)| request);
                 }
                 EventKind::Saved(saved) => {
-                    let (before, after) = (log.last(), saved.covered.index + saved.kept + saved.log.len());
+                    let (before, after) = (log.last(), saved.last_index());
                     if let Some(Outline::Append { entries, .. }) = latest
                         && after < before
                         && entries.last().index == after
@@ -139,7 +139,7 @@ impl<'a> Search<'a> {
             }
         }
         let (at, before, entries, is_first_save) = found?;
-        let (name, time, first) = (self.name(node), seconds(at), entries.last().index + 1);
+        let (name, time, first) = (self.name(node), seconds(at), entries.last().index.saturating_add(1));
         let lost =
             if first == before { format!("entry {first}") } else { format!("entries {first} to {before}") };
         let request = if entries.is_empty() { "a heartbeat" } else { "an AppendEntries request" };

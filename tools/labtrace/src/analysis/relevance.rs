@@ -344,7 +344,7 @@ fn shorter_logs(trace: &Trace, end: usize) -> BTreeMap<usize, Index> {
     let mut shorter = BTreeMap::new();
     for (index, event) in trace.events[..end].iter().enumerate() {
         let EventKind::Saved(saved) = &event.deed else { continue };
-        let last = saved.covered.index + saved.kept + saved.log.len();
+        let last = saved.last_index();
         let before = lasts.insert(event.node, last).unwrap_or(0);
         if last < before {
             shorter.insert(index, before);

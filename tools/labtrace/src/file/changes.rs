@@ -122,7 +122,12 @@ impl Changes {
         for node in 1..=trace.servers {
             if let Some(ServerState { log, .. }) = trace.earlier.get(node) {
                 replay.show(0, node, Source::Earlier);
-                replay.changes.add_log(0, node, log.covered + 1, log.terms.values().copied().collect());
+                replay.changes.add_log(
+                    0,
+                    node,
+                    log.covered.saturating_add(1),
+                    log.terms.values().copied().collect(),
+                );
             }
         }
         let mut updates = trace.updates.iter().peekable();

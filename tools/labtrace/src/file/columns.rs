@@ -239,7 +239,7 @@ impl Columns {
             && self.kind.iter().all(|&kind| (kind as usize) < Kind::ALL.len())
             && are_below(&self.name, self.requests.len() + 1)
             && { firsts }.all(|first| first >= 0)
-            && self.count.iter().all(|&count| count < 1 << 40)
+            && self.count.iter().all(|&count| count < crate::row::ENTRIES_MAX)
             && Reader::are_there(self.text.iter().copied(), texts)
     }
 }

@@ -66,7 +66,7 @@ impl Facts {
                     }
                 }
                 EventKind::Saved(saved) => {
-                    for ((term, command), index) in saved.log.iter().zip(event.entries().0..) {
+                    for (index, (term, command)) in saved.new_entries() {
                         see(index, *term, command);
                     }
                 }

@@ -261,7 +261,7 @@ impl TrueMatch {
 
     /// Records that the incarnation received or sent entries with these terms, starting at `index`.
     fn carry(&mut self, incarnation: Incarnation, index: Index, terms: impl ExactSizeIterator<Item = Term>) {
-        if terms.len() == 0 {
+        if terms.len() == 0 || index == 0 {
             return;
         }
         let carried = self.carried.of(incarnation);

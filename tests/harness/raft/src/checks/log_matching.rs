@@ -150,6 +150,13 @@ impl ObservedEntries {
                 )
             }));
         }
+        if index == 0 {
+            return Err(Violation::new(
+                rule::INDEXES_COUNT_COMMANDS,
+                "the first command has index 1",
+                format!("S{by}'s `start` returned index 0 for {command:?}"),
+            ));
+        }
         self.learn_one(by, entry, command, None)
     }
 

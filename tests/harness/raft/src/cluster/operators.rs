@@ -10,8 +10,8 @@ use labrpc::{Purpose, Stream, thread};
 use raft_adapter::RaftHandle;
 
 use super::Cluster;
-use crate::decoder::RaftFact;
 use crate::monitor::Monitor;
+use crate::ranges::note_taken;
 
 /// All other workload streams, including the readers', have lower numbers.
 const FIRST_STREAM: u64 = 1 << 48;
@@ -138,9 +138,7 @@ pub(crate) fn request_change(
     }
     let entry = changed.inspect_err(|error| context.probe(format_args!("change refused: {error:?}"))).ok()?;
     context.probe(format_args!("change from {} to {} voters", old.len(), new.len()));
-    context
-        .world()
-        .note_fact(monitor.nodes().of(of.server), || RaftFact::Took { entry, command: command.clone() });
+    note_taken(context, monitor.nodes().of(of.server), entry, command.clone());
     monitor.started(of, asked, entry, &command);
     Some(entry)
 }

@@ -175,7 +175,8 @@ impl MessageLog {
             of_term.map(|(&peer, _)| peer).collect()
         };
         let others = majority(self.servers) - 1;
-        let stored_by_majority = (applied + 1..=*sent).rev().find(|&index| have(index).len() >= others);
+        let ends = stored.values().map(|last| last.index.min(*sent)).chain([*sent]);
+        let stored_by_majority = ends.filter(|&index| index > applied && have(index).len() >= others).max();
         if let Some(index) = stored_by_majority {
             return Reason {
                 rule: rule::LEADER_COMMITS,

@@ -127,7 +127,7 @@ impl<'a> Replicas<'a> {
                 EventKind::Saved(saved) => {
                     on_disk.insert(node, saved.covered.index);
                     terms.insert((node, saved.covered.index), saved.covered.term);
-                    for (index, (term, _)) in (saved.covered.index + saved.kept + 1..).zip(&saved.log) {
+                    for (index, (term, _)) in saved.new_entries() {
                         terms.insert((node, index), *term);
                     }
                     continue;
