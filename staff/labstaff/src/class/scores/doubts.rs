@@ -33,8 +33,8 @@ pub(crate) fn notes(plan: &Plan, out: &Path, name: &str, report: &Report) -> Vec
         } else {
             add(
                 format!(
-                    "the kit fails in {}, each time. If you give this student an adjustment, even of 0, that earns \
-                     nothing, and the other tests count. Or waive it for the whole class:",
+                    "the kit fails in {}, each time. With an adjustment for this student, even of 0, such a test \
+                     earns nothing, and the others count. Or waive it for the whole class:",
                     shortened(&faults)
                 ),
                 regrade.with_waivers(&faults),

@@ -238,6 +238,7 @@ rules! {
     REQUEST_ANSWERED = liveness("a server replies to every request", "");
     NO_PANIC = safety("no thread panics", "");
     NO_OVERFLOW = safety("no thread panics or overflows its stack", "");
+    NUMBERS_IN_RANGE = safety("terms and log indexes stay in range", "");
     TEST_ASSERTION = safety("the test's own assertions hold", "");
     CLUSTER_GOES_ON = liveness("the cluster makes progress", "");
     THREADS_GO_ON = Rule::new(Class::Stuck, "every thread makes progress, blocks in labrpc, or exits", "");

@@ -11,7 +11,6 @@ rules! {
     // Terms.
     FIRST_TERM = contract("the first election starts term 1", "Raft 5.1")
         .owned_by(&["2a::initial_election"]).about(TERMS);
-    NUMBERS_IN_RANGE = safety("terms and log indexes stay in range", "");
     TERM_NEVER_FALLS = safety("a server's term never decreases", "Raft 5.1").about(TERMS);
     OLD_TERM_REJECTED = safety("a server rejects requests with a stale term", "Raft 5.1").about(TERMS);
     REPLY_CARRIES_TERM = contract("a reply carries the server's current term", "Raft 5.1, Figure 2")

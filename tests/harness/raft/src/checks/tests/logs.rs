@@ -60,6 +60,7 @@ fn an_entry_that_the_leader_never_sent() {
 #[test]
 fn a_wrong_index_from_start() {
     sent_a().start(0, (1, 1), "b").violates(rule::START_TELLS_PLACE, "entry 1 of term 1 is \"a\"");
+    sent_a().start(0, (0, 1), "b").violates(rule::INDEXES_COUNT_COMMANDS, "returned index 0");
     let started = || sent_a().start(0, (2, 1), "b");
     started().start(0, (2, 1), "c").violates(rule::START_TELLS_PLACE, "twice");
     started()
