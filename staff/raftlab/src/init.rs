@@ -32,7 +32,8 @@ pub(crate) fn run(folder: &Path, force: bool, with_answers: bool) -> Result<(), 
         let kit = Kit::at(kit, target);
         let mut files = kit_files(with_answers || answers::are_in(&kit));
         let copy = files.remove(ORIGINAL).unwrap_or_default();
-        return pristine::update(&kit, &files, &copy, force).map(|()| put(note_on_answers(&files)));
+        return pristine::update(&kit, &files, &copy, force, pristine::Links::Follow)
+            .map(|()| put(note_on_answers(&files)));
     }
     write(folder, &place, &kit_files(with_answers))
 }

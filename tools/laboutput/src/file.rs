@@ -1,10 +1,10 @@
 //! Writes single files, and backs up whatever is in their way.
 
 use std::fs;
-use std::hash::BuildHasher;
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind};
 use std::path::{Component, Path, PathBuf};
 
+use crate::draft::{Access, Draft, folder_of, sync_folder, write_atomically};
 use crate::error::Error;
 use crate::rename::rename;
 use crate::signature::Kind;
@@ -12,7 +12,7 @@ use crate::signature::Kind;
 /// No output is larger than this many bytes, so a larger file is backed up without being read.
 const SIZE_MAX: u64 = 256 << 20;
 
-/// Signs `content`, and writes it to `file` atomically. An existing file is replaced if it is empty, or has a valid
+/// Signs `content`, and writes it to `file` atomically and durably. An existing file is replaced if it is empty, or has a valid
 /// signature of this kind. One that equals the unsigned content stays as it is, and any other is backed up. A pipe or a
 /// device gets no signature.
 ///
@@ -20,6 +20,24 @@ const SIZE_MAX: u64 = 256 << 20;
 ///
 /// If the file cannot be written or backed up. It is then unchanged.
 pub fn write(file: &Path, kind: Kind, content: &[u8]) -> Result<(), Error> {
+    write_signed(file, kind, content, |old| kind.verify(old).is_some())
+}
+
+/// Like [`write()`], but also backs up earlier output.
+///
+/// # Errors
+///
+/// As for [`write()`].
+pub fn write_with_backup(file: &Path, kind: Kind, content: &[u8]) -> Result<(), Error> {
+    write_signed(file, kind, content, |_| false)
+}
+
+fn write_signed(
+    file: &Path,
+    kind: Kind,
+    content: &[u8],
+    is_ours: impl FnOnce(&[u8]) -> bool,
+) -> Result<(), Error> {
     // The content may have been read from a signed file.
     let unsigned = kind.verify(content);
     let content = unsigned.as_deref().unwrap_or(content);
@@ -34,18 +52,36 @@ pub fn write(file: &Path, kind: Kind, content: &[u8]) -> Result<(), Error> {
     if has_length && fs::read(&target).is_ok_and(|old| old == content) {
         return Ok(());
     }
-    replace(&target, &kind.sign(content), |old| kind.verify(old).is_some())
+    let access = if kind == Kind::Feedback { Access::Private } else { Access::Default };
+    replace_durably(&target, &kind.sign(content), access, is_ours)
 }
 
 /// Writes `file` atomically, after backing up the existing file unless it is empty or `is_ours` accepts its content.
 pub(crate) fn replace(file: &Path, content: &[u8], is_ours: impl FnOnce(&[u8]) -> bool) -> Result<(), Error> {
-    let publish = |draft: &Path| {
-        if !is_expendable(file, is_ours)? {
-            rename_to_backup(file)?;
-        }
-        rename(draft, file)
-    };
+    let publish = |draft: &Path| make_way(file, is_ours).and_then(|()| rename(draft, file));
     write_atomically(file, content, publish).map_err(Error::cannot("write", file))
+}
+
+/// Like [`replace`], but returns only once the new file is on the disk.
+pub(crate) fn replace_durably(
+    file: &Path,
+    content: &[u8],
+    access: Access,
+    is_ours: impl FnOnce(&[u8]) -> bool,
+) -> Result<(), Error> {
+    let attempt = || {
+        let draft = Draft::write_durably(file, content, access)?;
+        make_way(file, is_ours)?;
+        for folder in draft.publish(file)? {
+            sync_folder(&folder)?;
+        }
+        Ok(())
+    };
+    attempt().map_err(Error::cannot("write", file))
+}
+
+fn make_way(file: &Path, is_ours: impl FnOnce(&[u8]) -> bool) -> io::Result<()> {
+    if is_expendable(file, is_ours)? { Ok(()) } else { rename_to_backup(file) }
 }
 
 /// True if `file` is missing or empty, or if `is_ours` accepts its content. The kit writes no links.
@@ -84,36 +120,7 @@ fn rename_to_backup(path: &Path) -> io::Result<()> {
         renamed => renamed?,
     }
     eprintln!("note: {} may contain your work, so it was renamed to\n  {}", path.display(), backup.display());
-    Ok(())
-}
-
-/// Writes a temporary file next to `file`, creating its folder if necessary, and calls `publish` to move it into place.
-/// It has the mode of the file that it replaces.
-///
-/// # Errors
-///
-/// If the temporary file cannot be written, or if `publish` fails. The temporary file is then removed.
-pub fn write_atomically(
-    file: &Path,
-    content: &[u8],
-    publish: impl FnOnce(&Path) -> io::Result<()>,
-) -> io::Result<()> {
-    let name = file.file_name().unwrap_or_default().to_string_lossy();
-    // Processes on other machines may write to the same folder and have the same process ID.
-    #[expect(clippy::disallowed_types, reason = "this never runs in a simulation")]
-    let random = std::hash::RandomState::new().hash_one(std::process::id());
-    let draft = file.with_file_name(format!(".{name}.lab-{random:016x}"));
-    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
-    let written = folder.map_or(Ok(()), fs::create_dir_all).and_then(|()| {
-        let mut new = fs::File::create(&draft)?;
-        // The mode comes first, because the content may be private. Not every file system has modes.
-        if let Some(old) = fs::metadata(file).ok().filter(|old| old.is_file() && cfg!(unix)) {
-            let _ = new.set_permissions(old.permissions());
-        }
-        new.write_all(content)
-    });
-    // The temporary file may never have been created.
-    written.and_then(|()| publish(&draft)).inspect_err(|_| _ = fs::remove_file(&draft))
+    sync_folder(folder_of(path))
 }
 
 /// The absolute path, without links or `..`, that `path` leads to once its missing folders have been created.

@@ -9,11 +9,12 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
+use crate::draft::Access;
 use crate::error::Error;
-use crate::file::{back_up, is_expendable, replace};
+use crate::file::{back_up, is_expendable, replace, replace_durably};
 
 /// The name of the list.
-const LIST: &str = ".raftlab-files";
+pub const LIST: &str = ".raftlab-files";
 
 /// A folder that a command writes several files into. Names are relative to it, and use slashes.
 #[derive(Debug)]
@@ -51,6 +52,17 @@ impl Folder {
     pub fn write(&self, name: &str, content: impl AsRef<[u8]>) -> Result<(), Error> {
         self.record(name, content.as_ref())?;
         replace(&self.path.join(name), content.as_ref(), |old| self.has_written(name, old))
+    }
+
+    /// Like [`Folder::write`], for a file that cannot be computed again. Returns only once that is on the disk.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Folder::write`].
+    pub fn write_durably(&self, name: &str, content: impl AsRef<[u8]>) -> Result<(), Error> {
+        self.record(name, content.as_ref())?;
+        let is_ours = |old: &[u8]| self.has_written(name, old);
+        replace_durably(&self.path.join(name), content.as_ref(), Access::Default, is_ours)
     }
 
     /// Deletes a file that [`Folder::write`] would replace, and backs up any other.

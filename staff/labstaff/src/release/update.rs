@@ -41,7 +41,8 @@ pub(super) fn publish(
     force: bool,
 ) -> Result<(), Error> {
     let published = Kit::at(place.to_owned(), place.join("target"));
-    pristine::update(&published, files, &files[pristine::ORIGINAL], force).map_err(|error| match error {
+    let copy = &files[pristine::ORIGINAL];
+    pristine::update(&published, files, copy, force, pristine::Links::Replace).map_err(|error| match error {
         Error::Usage(why) => Error::Usage(format!("{why}\nIf the course provides the earlier labs, state `first_lab` in tests/catalog.toml.\nDid you omit an option of the last release?\nTo withdraw a solution that you added by mistake, use --force.")),
         other => other,
     })?;

@@ -93,11 +93,15 @@ fn space(kit: &Kit) -> Diagnosis {
     }
 }
 
-/// The first of the student's files that cannot be read as source code, or else those that are misnamed.
+/// The first of the student's files that cannot be read as source code, or else those that are misnamed, empty or missing.
 fn students_files(kit: &Kit) -> Vec<Diagnosis> {
     let modules = students::modules().collect();
-    let problems = match kit.files_of(&modules).map(|files| kit.misnamed_files(&modules, &files)) {
-        Ok(misnamed) => misnamed.refusals.iter().map(ToString::to_string).chain(misnamed.warnings).collect(),
+    let problems = match kit.files_of(&modules) {
+        Ok(files) => {
+            let misnamed = kit.misnamed_files(&modules, &files);
+            let refusals = misnamed.refusals.iter().map(ToString::to_string);
+            refusals.chain(misnamed.warnings).chain(kit.lost_files(&files)).collect()
+        }
         Err(error) => vec![error.to_string()],
     };
     problems.iter().map(|text| Diagnosis { is_ok: false, text: text.replace('\n', "\n      ") }).collect()

@@ -12,7 +12,7 @@ use crate::build::{submission, syntax};
 use crate::error::Error;
 use crate::kit::{Code, Kit, pristine, ungraded};
 use crate::lint;
-use crate::os::archive::{gzip, tar};
+use crate::os::archive::{Files, SIZE_MAX, gunzip, gzip, read_file, tar, untar};
 use crate::os::compiler_version;
 use crate::os::output::{self, Output};
 use crate::run::next_step::{Origin, Version, Work};
@@ -98,7 +98,16 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
     let mut files: BTreeMap<String, Vec<u8>> =
         sources.iter().map(|source| (source.path.clone(), source.text.clone().into_bytes())).collect();
     files.insert(MANIFEST.into(), list);
-    Output::Submission.write(archive, gzip(&tar(&files)))?;
+    let lost = lost_since(archive, &files);
+    if lost.is_empty() {
+        Output::Submission.write(archive, gzip(&tar(&files)))?;
+    } else {
+        Output::Submission.write_with_backup(archive, gzip(&tar(&files)))?;
+        warn(&format!("only the earlier archive has the code of these files:\n  {}", lost.join("\n  ")));
+    }
+    for problem in kit.lost_files(&sources) {
+        warn(&problem);
+    }
     if !archive.extension().is_some_and(|extension| extension == "gz" || extension == "tgz") {
         warn(&format!("{} is a .tar.gz archive of all your labs, despite its name", archive.display()));
     }
@@ -132,6 +141,20 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
         }
     }
     Ok(())
+}
+
+/// The files that have code in the existing `archive`, but are empty or missing in `files`.
+fn lost_since(archive: &Path, files: &Files) -> Vec<String> {
+    // A pipe cannot be read. A file that is not an intact archive is backed up anyway.
+    let old = archive.is_file().then(|| untar(&gunzip(&read_file(archive, SIZE_MAX)?, SIZE_MAX)?));
+    let has_code = |content: Option<&Vec<u8>>| content.is_some_and(|bytes| !bytes.trim_ascii().is_empty());
+    let mut lost = Vec::new();
+    for entry in old.and_then(Result::ok).unwrap_or_default() {
+        if has_code(entry.content.as_ref()) && !has_code(files.get(&entry.path)) {
+            lost.push(entry.path);
+        }
+    }
+    lost
 }
 
 /// Rejects an argument that names the work to submit instead of the archive to write.

@@ -7,7 +7,7 @@ use crate::error::Error;
 use crate::kit::Kit;
 use crate::kit::answers::{self, ARCHIVE};
 use crate::kit::identity::{Course, Identity};
-use crate::kit::pristine::{self, ORIGINAL};
+use crate::kit::pristine::{self, Links, ORIGINAL};
 use crate::os::archive::{Files, GZIP, SIZE_MAX, gunzip, read_file, tar, untar};
 use crate::os::zip;
 use crate::terminal::put;
@@ -24,8 +24,8 @@ pub(super) fn run(kit: &Kit, from: &Path, force: bool) -> Result<(), Error> {
     };
     let mut new = pristine::unpacked(&copy, from)?;
     match keep_choice_of_answers(kit, &mut new)? {
-        Some(note) => pristine::update(kit, &new, &tar(&new), force).map(|()| put(note)),
-        None => pristine::update(kit, &new, &copy, force),
+        Some(note) => pristine::update(kit, &new, &tar(&new), force, Links::Follow).map(|()| put(note)),
+        None => pristine::update(kit, &new, &copy, force, Links::Follow),
     }
 }
 

@@ -274,6 +274,21 @@ impl Kit {
         lint::misnamed_files(modules, files, &Vec::from_iter(paths))
     }
 
+    /// Describes each of the student's `files` that is empty, and each module that has no file, with its remedy.
+    pub(crate) fn lost_files(&self, files: &[SourceFile]) -> Vec<String> {
+        const REMEDY: &str = "Restore it from Git, your editor's history, or an earlier submission.tar.gz.";
+        let mut problems = Vec::new();
+        for file in files.iter().filter(|file| file.text.trim().is_empty()) {
+            problems.push(format!("{} is empty\n{REMEDY}", file.path));
+        }
+        for module in crate::students::modules() {
+            if ![".rs", "/mod.rs"].iter().any(|end| self.root.join(format!("{module}{end}")).is_file()) {
+                problems.push(format!("{module}.rs is missing\n{REMEDY}"));
+            }
+        }
+        problems
+    }
+
     /// A cargo command that runs on this copy.
     pub fn cargo(&self) -> Command {
         let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));

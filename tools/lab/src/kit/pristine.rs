@@ -9,9 +9,10 @@ use std::io::Read;
 use std::path::Path;
 
 use labgrading::{bytes_hash, files_under};
-use laboutput::shown;
+use laboutput::{Access, shown};
 
 use crate::error::Error;
+pub use crate::kit::backups::Links;
 use crate::kit::identity::Identity;
 use crate::kit::plan::Plan;
 use crate::kit::succession::{CATALOG, objections, removed_tests};
@@ -61,8 +62,13 @@ pub(crate) fn no_kit(place: &Path) -> Error {
 
 /// The files in `copy`, the pristine copy of the kit at `place`.
 pub(crate) fn unpacked(copy: &[u8], place: &Path) -> Result<Files, Error> {
-    let corrupt =
-        |why: &dyn Display| Error::Kit(format!("{ORIGINAL} in {} is damaged: {why}", place.display()));
+    let corrupt = |why: &dyn Display| {
+        Error::Kit(format!(
+            "{ORIGINAL} in {} is damaged: {why}\n\
+             Restore it with `git checkout {ORIGINAL}`, or copy it from the kit as you\nreceived it.",
+            place.display()
+        ))
+    };
     let entries = untar(copy).map_err(|why| corrupt(&why))?;
     if let Some(entry) = entries.iter().find(|entry| !stays_inside(&entry.path)) {
         return Err(corrupt(&format_args!("{} points outside the kit", entry.path)));
@@ -127,7 +133,7 @@ pub(crate) fn restore(kit: &Kit) -> Result<(), Error> {
         changes.iter().map(|change| change.file.as_str()).partition(|path| original.contains_key(*path));
     let writes = Vec::from_iter(restored.iter().map(|path| (*path, Some(original[*path].as_slice()))));
     let edited = Vec::from_iter(restored.iter().copied().filter(|path| kit.root().join(path).is_file()));
-    let backup = backups::apply(kit.root(), &writes, &edited)?;
+    let backup = backups::apply(kit.root(), &writes, &edited, Links::Replace, Access::Default)?;
     executables::apply(kit.root(), &original, &original)?;
     restored.iter().for_each(|path| put(format_args!("restored {path}\n")));
     for path in added {
@@ -148,7 +154,7 @@ fn name_backup(folder: Option<&Path>) {
 ///
 /// See `update`.
 pub fn replace(kit: &Kit, new: &Files, copy: &[u8]) -> Result<(), Error> {
-    update(kit, new, copy, false)
+    update(kit, new, copy, false, Links::Follow)
 }
 
 /// Replaces the kit's files with those of a newer kit, whose pristine copy is `copy`. Keeps the student's work, as
@@ -158,7 +164,7 @@ pub fn replace(kit: &Kit, new: &Files, copy: &[u8]) -> Result<(), Error> {
 ///
 /// If this is not a student kit, or if a file cannot be written or removed. Unless `force` is set, also if the new kit
 /// is older, belongs to another course, or lacks tests or provided code. After an error, the kit is unchanged.
-pub fn update(kit: &Kit, new: &Files, copy: &[u8], force: bool) -> Result<(), Error> {
+pub fn update(kit: &Kit, new: &Files, copy: &[u8], force: bool, links: Links) -> Result<(), Error> {
     let old = read(kit.root())?;
     let mut plan = Plan::new(kit.root(), &old, new);
     // `new` may contain its own copy, which is written separately.
@@ -176,7 +182,7 @@ pub fn update(kit: &Kit, new: &Files, copy: &[u8], force: bool) -> Result<(), Er
     let changes: Vec<_> = removals.chain(writes).chain([(ORIGINAL, Some(copy))]).collect();
     // Without a checksum file in it, the archive may be someone's own.
     plan.discarded.extend((!old.contains_key(checksums::LIST)).then_some(ORIGINAL));
-    let backup = backups::apply(kit.root(), &changes, &plan.discarded)?;
+    let backup = backups::apply(kit.root(), &changes, &plan.discarded, links, Access::Default)?;
     executables::apply(kit.root(), &old, new)?;
     match plan.written.len() + plan.removed.len() {
         0 if !saved.is_empty() => {}
@@ -368,6 +374,24 @@ mod tests {
         assert_eq!([edited, &format!(".raftlab/backups/2/{edited}")].map(text), ["new", "edited again"]);
     }
 
+    #[cfg(unix)]
+    #[test]
+    fn only_a_students_update_writes_through_a_link() {
+        let raft = "labraft/src/raft.rs";
+        for (links, expected) in [(Links::Follow, "new"), (Links::Replace, "old")] {
+            let here = kit(&[("synced.rs", "old"), ("labraft/src/lib.rs", "")], &[(raft, "old")]);
+            let root = here.path();
+            std::os::unix::fs::symlink(root.join("synced.rs"), root.join(raft)).unwrap();
+            let new = Files::from([(raft.into(), b"new".to_vec())]);
+            super::update(&Kit::at(root.into(), root.join("target")), &new, &tar(&new), true, links).unwrap();
+            assert_eq!(
+                [raft, "synced.rs"].map(|path| fs::read_to_string(root.join(path)).unwrap()),
+                ["new", expected]
+            );
+            assert_eq!(root.join(raft).is_symlink(), links == Links::Follow);
+        }
+    }
+
     /// Rust rejects a module that has both `raft.rs` and `raft/mod.rs`.
     #[test]
     fn provided_code_replaces_a_skeleton_but_is_not_mixed_with_the_students_work() {
@@ -390,7 +414,7 @@ mod tests {
         let refusal = replace(&kit, &new, &tar(&new)).unwrap_err().to_string();
         assert!(refusal.contains("would remove:\n  labraft/src/raft/mod.rs\n"), "{refusal}");
         assert_eq!(texts(), ["old", "finished"]);
-        super::update(&kit, &new, &tar(&new), true).unwrap();
+        super::update(&kit, &new, &tar(&new), true, Links::Follow).unwrap();
         assert_eq!(texts(), ["new", ""]);
     }
 
@@ -406,7 +430,7 @@ mod tests {
         archive.append(&header, std::io::empty()).unwrap();
         let copy = archive.into_inner().unwrap();
         assert!(
-            unpacked(&copy, Path::new("new")).unwrap_err().to_string().ends_with("points outside the kit")
+            unpacked(&copy, Path::new("new")).unwrap_err().to_string().contains("points outside the kit\n")
         );
     }
 

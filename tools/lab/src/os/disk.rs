@@ -64,6 +64,15 @@ pub fn is_nearly_full(folder: &Path) -> bool {
     written.is_err_and(|error| matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded))
 }
 
+/// True if this user may write a file, or create files in a folder.
+pub fn is_writable(path: &Path) -> bool {
+    #[cfg(unix)]
+    return rustix::fs::access(path, rustix::fs::Access::WRITE_OK).is_ok();
+    // Windows ignores a folder's read-only attribute.
+    #[cfg(not(unix))]
+    return path.metadata().is_ok_and(|found| found.is_dir() || !found.permissions().readonly());
+}
+
 /// The bytes that can still be written in `folder`, or where it will be. `None` if the system does not tell.
 #[cfg(unix)]
 pub(crate) fn free_space(folder: &Path) -> Option<u64> {

@@ -1,19 +1,17 @@
-//! Thin wrappers around the operating system: files, archives, threads, child processes and their sandbox.
+//! Thin wrappers around the operating system: files, archives, child processes and their sandbox.
 
 pub mod archive;
-pub(crate) mod browser;
+pub mod browser;
 pub mod disk;
 mod exec;
 pub mod output;
 pub(crate) mod process_group;
 pub mod sandbox;
 pub(crate) mod toolchain;
-pub(crate) mod transaction;
 pub(crate) mod zip;
 
 use std::hash::BuildHasher;
 
-pub use self::browser::Redirection;
 pub use self::exec::exec;
 
 /// Returns a random token that no other program can guess or print by accident.

@@ -82,7 +82,17 @@ impl Output {
     /// If it does not, or if the file cannot be written.
     pub fn write(self, file: &Path, content: impl AsRef<[u8]>) -> Result<(), Error> {
         self.check(file)?;
-        let kind = match self {
+        Ok(laboutput::write(file, self.kind(), content.as_ref())?)
+    }
+
+    /// Like [`Output::write`], but also backs up unedited output.
+    pub(crate) fn write_with_backup(self, file: &Path, content: impl AsRef<[u8]>) -> Result<(), Error> {
+        self.check(file)?;
+        Ok(laboutput::write_with_backup(file, self.kind(), content.as_ref())?)
+    }
+
+    fn kind(self) -> Kind {
+        match self {
             Output::Recording => Kind::Export,
             Output::Scenario => Kind::Scenario,
             Output::Submission => Kind::Submission,
@@ -91,8 +101,7 @@ impl Output {
             Output::Page => Kind::Page,
             Output::Diagram => Kind::Diagram,
             Output::Feedback => Kind::Feedback,
-        };
-        Ok(laboutput::write(file, kind, content.as_ref())?)
+        }
     }
 
     /// The format of a file, if the kit writes that format. Traces, pages and diagrams are all `Recording`. This does not

@@ -80,9 +80,9 @@ impl Record {
             record.copies.push(name.clone());
         }
         // In the other order, an interruption would leave a copy that is not listed.
-        out.write(&format!("{DECISIONS}.json"), record.text())?;
+        out.write_durably(&format!("{DECISIONS}.json"), record.text())?;
         if is_changed {
-            out.write(&format!("{DECISIONS}/{name}"), record.text())?;
+            out.write_durably(&format!("{DECISIONS}/{name}"), record.text())?;
         }
         plan.copies = record.copies;
         Ok(())

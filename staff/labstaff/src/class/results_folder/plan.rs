@@ -229,7 +229,7 @@ impl Plan {
     }
 
     pub(crate) fn write(&self, out: &Folder) -> Result<(), Error> {
-        Ok(out.write(&format!("{PLAN}.json"), self.text())?)
+        Ok(out.write_durably(&format!("{PLAN}.json"), self.text())?)
     }
 
     pub(crate) fn text(&self) -> String {

@@ -28,7 +28,7 @@ struct ShardTable {
 pub(crate) fn write(out: &Folder, shard: usize, late: &LateDays) -> Result<(), Error> {
     let table = ShardTable { schema: SCHEMA.into(), late: late.clone() };
     let text = serde_json::to_string_pretty(&table).expect("it is plain data");
-    Ok(out.write(&format!("{PLAN}-{shard}.{EXTENSION}"), text + "\n")?)
+    Ok(out.write_durably(&format!("{PLAN}-{shard}.{EXTENSION}"), text + "\n")?)
 }
 
 /// Removes the tables, once the class has one.

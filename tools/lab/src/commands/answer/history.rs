@@ -5,14 +5,15 @@ use std::fs;
 use std::path::PathBuf;
 
 use labgrading::{Test, text_hash};
+use laboutput::Access;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 use crate::kit::applied::{self, Applied, AppliedLab, hashes, read_lab};
+use crate::kit::backups::{Change, Links};
 use crate::kit::choice::{self, Choice};
 use crate::kit::{Kit, backups};
 use crate::os::archive::Files;
-use crate::os::transaction::Change;
 use crate::students::{is_graded, is_of_lab, labs, up_to_lab};
 
 /// The folder that has a numbered [`State`] from before each `--apply`.
@@ -86,7 +87,7 @@ impl<'a> History<'a> {
             before.labs.entry(id.clone()).or_insert_with(|| present.labs[id].clone());
         }
         let content = (!before.labs.is_empty()).then(|| json(&before));
-        Ok(self.commit(present, next, (&path, content.as_deref()), |_| Ok(()))?.backup)
+        Ok(self.commit(present, next, (&path, content.as_deref()))?.backup)
     }
 
     /// Restores the files and the choice from before the last `--apply`. If that sets aside some of the student's own
@@ -103,7 +104,14 @@ impl<'a> History<'a> {
             return Err(Error::Usage(text));
         }
         let path = entry(self.length);
-        self.commit(self.present()?, self.read(&path)?, (&path, None), confirm)
+        let before = self.read(&path)?;
+        let present = self.present()?;
+        let own = self.own_work(&present, &before);
+        if !own.is_empty() {
+            confirm(&own)?;
+        }
+        // A file may have been saved while the question was open.
+        self.commit(self.present()?, before, (&path, None))
     }
 
     fn present(&self) -> Result<State, Error> {
@@ -124,27 +132,21 @@ impl<'a> History<'a> {
         match serde_json::from_slice::<State>(&content) {
             Ok(state) if state.labs.iter().all(fits_kit) => Ok(state),
             _ => Err(Error::Kit(format!(
-                "{path} is damaged, so nothing was changed\nCopies of your replaced files are in {}.",
+                "{path} is damaged, so nothing was changed\nCopies of your replaced files are in {}.\n\
+                 To undo the --apply before this one, delete that file, and repeat the command.",
                 backups::BACKUPS
             ))),
         }
     }
 
-    /// Goes from the `present` state to the `next`, and writes or removes an `entry` of the history.
-    fn commit(
-        &self,
-        mut present: State,
-        next: State,
-        entry: Change<'_>,
-        confirm: impl FnOnce(&[&str]) -> Result<(), Error>,
-    ) -> Result<Outcome, Error> {
-        let mut files: BTreeMap<&str, Option<&[u8]>> = BTreeMap::new();
+    /// The files that would be replaced on the way to `next`, and that are neither a skeleton nor an applied answer.
+    fn own_work<'s>(&self, present: &'s State, next: &State) -> Vec<&'s str> {
         let mut own = Vec::new();
         for (id, new) in &next.labs {
             let old = &present.labs[id];
-            files.extend(changes(old, new));
+            let changed = changes(old, new);
             let answer = present.applied.get(id).and_then(|record| record.files.get(id));
-            for (path, content) in old.iter().filter(|(path, _)| files.contains_key(path.as_str())) {
+            for (path, content) in old.iter().filter(|(path, _)| changed.contains_key(path.as_str())) {
                 let hash = text_hash(content);
                 let is_skeleton = self.released.get(path).is_some_and(|skeleton| text_hash(skeleton) == hash);
                 let is_answer = answer.is_some_and(|answer| answer.get(path) == Some(&hash));
@@ -153,12 +155,20 @@ impl<'a> History<'a> {
                 }
             }
         }
-        if !own.is_empty() {
-            confirm(&own)?;
+        own
+    }
+
+    /// Goes from the `present` state to the `next`, and writes or removes an `entry` of the history.
+    fn commit(&self, present: State, next: State, entry: Change<'_>) -> Result<Outcome, Error> {
+        let mut files: BTreeMap<&str, Option<&[u8]>> = BTreeMap::new();
+        for (id, new) in &next.labs {
+            files.extend(changes(&present.labs[id], new));
         }
-        present.applied.retain(|id, _| !next.labs.contains_key(id));
-        present.applied.extend(next.applied);
-        let record = json(&present.applied);
+        let own = self.own_work(&present, &next);
+        let mut applied = present.applied.clone();
+        applied.retain(|id, _| !next.labs.contains_key(id));
+        applied.extend(next.applied);
+        let record = json(&applied);
         let choice = json(&next.choice);
         // An open `watch` reads these as soon as the files change.
         let mut changes: Vec<Change<'_>> =
@@ -166,7 +176,9 @@ impl<'a> History<'a> {
         changes.extend(files.clone());
         // If the process is killed halfway, the entry is there, so `--undo` repairs the kit.
         changes.insert(if entry.1.is_some() { 0 } else { changes.len() }, entry);
-        let backup = backups::apply(self.kit.root(), &changes, &own)?;
+        // A file that `--undo` brings back has no recorded mode, and may have been private.
+        let access = if entry.1.is_some() { Access::Default } else { Access::Private };
+        let backup = backups::apply(self.kit.root(), &changes, &own, Links::Follow, access)?;
         let changed = files.into_iter().map(|(path, content)| (path.to_owned(), content.is_none())).collect();
         Ok(Outcome { changed, backup })
     }
@@ -191,4 +203,36 @@ fn entry(number: usize) -> String {
 
 fn json(value: &impl Serialize) -> Vec<u8> {
     serde_json::to_vec(value).expect("it consists of plain data")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::os::disk;
+
+    #[test]
+    fn a_file_that_is_saved_during_the_question_is_backed_up() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path();
+        let kit = Kit::at(root.into(), root.join("target"));
+        let paths = ["labkv/src/server.rs", "labkv/src/client.rs"];
+        let version = |text: &str| -> Files { paths.map(|path| (path.into(), text.into())).into() };
+        for lab in labs() {
+            disk::write(&root.join(lab.source()).join("lib.rs"), "").unwrap();
+        }
+        let skeletons = version("todo");
+        for path in paths {
+            disk::write(&root.join(path), "todo").unwrap();
+        }
+        let answer = Labs::from([("3".into(), version("answer"))]);
+        History::open(&kit, &skeletons).apply(answer, &[], Choice::default()).unwrap();
+
+        disk::write(&root.join(paths[0]), "mine").unwrap();
+        let outcome = History::open(&kit, &skeletons).undo(|own| {
+            assert_eq!(own, [paths[0]]);
+            disk::write(&root.join(paths[1]), "mine")
+        });
+        let backup = outcome.unwrap().backup.unwrap();
+        assert_eq!(paths.map(|path| fs::read_to_string(backup.join(path)).unwrap()), ["mine"; 2]);
+    }
 }
