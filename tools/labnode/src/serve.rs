@@ -49,7 +49,7 @@ pub(crate) fn serve(arguments: &NodeArguments) -> Result<u8, Error> {
     let node = Arc::new(node);
     rpc::listen(for_peers, node.network.clone(), handlers);
     rpc::introduce(&node.network, &arguments.addresses());
-    redis::listen(for_clients, node.clone(), arguments.supervised.then(redis::Guard::new).flatten());
+    redis::listen(for_clients, node.clone(), arguments.supervised.then(labloopback::Guard::new).flatten());
     // Until here, a signal ends the process, even if the student's `make` never returns.
     let mut signals = Signals::new(TERM_SIGNALS).map_err(Error::cannot("handle signals"))?;
     if arguments.supervised {

@@ -7,15 +7,17 @@
 //! An action never changes earlier events, so undoing one, or branching from an earlier moment, only edits the scenario.
 //!
 //! ```text
-//! http      the listener, and which requests it accepts
-//! routes    the endpoints
-//! builds    rebuilds the student's code when it changes, and runs the last successful build
-//! sources   the source text that the page shows
+//! connections  the HTTP connections, and whose are accepted
+//! server       which requests are accepted
+//! routes       the endpoints
+//! builds       rebuilds the student's code when it changes, and runs the last successful build
+//! sources      the source text that the page shows
 //! ```
 
 mod builds;
-mod http;
+mod connections;
 mod routes;
+mod server;
 mod sources;
 
 use std::path::{Path, PathBuf};
@@ -32,7 +34,7 @@ use lab::kit::Kit;
 use lab::run::scenario::Runner;
 use lab::run::traces::PackedTrace;
 use lab::terminal::{interrupt, put};
-use lab::{Error, commands, os, picture, students};
+use lab::{Error, commands, os, students};
 
 use self::builds::{Build, Builds, Product, Task};
 use self::routes::{Scenario, Session, Site};
@@ -87,7 +89,7 @@ fn serve(arguments: &Arguments) -> Result<(), Error> {
     let site = Arc::new(site(Kit::find()?, arguments)?);
     let scenario = site.scenario.text()?;
     let port = arguments.port;
-    let url = http::listen(site.clone(), port).map_err(|error| {
+    let url = server::listen(site.clone(), port).map_err(|error| {
         Error::Usage(format!("cannot listen on 127.0.0.1:{port}: {error}\nchoose another port with --port"))
     })?;
     site.builds.update(&site.kit, Some(Subject::of(&scenario)))?;
@@ -97,9 +99,9 @@ fn serve(arguments: &Arguments) -> Result<(), Error> {
         return Err(Error::Usage(format!("{}, {mistake}", file.display())));
     }
 
-    let redirection =
-        if arguments.no_open { None } else { os::Redirection::open(&url, &picture::folder(&site.kit)) };
-    let what = if redirection.is_some() { "opening" } else { "the cluster is at" };
+    eprint!("{}", labloopback::warning());
+    let is_opened = !arguments.no_open && os::browser::open_url(&url);
+    let what = if is_opened { "opening" } else { "the cluster is at" };
     let how_to_quit = if interrupt::is_background_job() { "" } else { "press Ctrl-C to quit\n" };
     put(format_args!("{what} {url}\n{how_to_quit}"));
     while !interrupt::requested() && site.builds.update_if_polled(&site.kit).is_ok() {

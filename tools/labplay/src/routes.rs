@@ -3,11 +3,11 @@
 use std::fmt::{self, Display};
 use std::path::PathBuf;
 
+use http::StatusCode;
 use lab::kit::Kit;
 use lab::run::scenario::read_scenario;
 use lab::{Error, picture};
 use labgrading::bytes_hash;
-use oxhttp::model::StatusCode;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 

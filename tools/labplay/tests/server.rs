@@ -4,7 +4,6 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -274,18 +273,41 @@ fn ctrl_c_ends_a_build() {
 }
 
 #[test]
-fn the_browser_gets_a_private_file_instead_of_the_token() {
-    let mut server = Server::start("");
+fn the_browser_gets_the_url() {
+    let server = Server::start("");
     let read = || fs::read_to_string(server.kit.path().join("opened")).ok();
     let arguments = wait_for(|| read().filter(|text| text.ends_with('\n')));
-    assert!(!arguments.contains(&server.token), "{arguments}");
+    assert_eq!(arguments, format!("http://{}/{}/\n", server.host, server.token));
+}
 
-    let file = Path::new(arguments.trim_end());
-    assert_eq!(fs::metadata(file).unwrap().permissions().mode() & 0o077, 0);
-    let url = format!("url=http://{}/{}/", server.host, server.token);
-    assert!(fs::read_to_string(file).unwrap().contains(&url));
+#[test]
+fn a_connection_serves_several_requests_and_ends_at_a_malformed_one() {
+    let server = Server::start("// one");
+    let mut stream = TcpStream::connect(&server.host).unwrap();
+    let head = format!("/{}/run HTTP/1.1\r\nHost: localhost\r\nOrigin: http://localhost\r\n", server.token);
+    let post = format!("POST {head}Content-Length: 1\r\n\r\n#");
+    write!(stream, "{post}{post}POST {head}Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n{post}").unwrap();
+    let mut text = String::new();
+    stream.read_to_string(&mut text).unwrap();
+    let statuses: Vec<&str> = text.split("HTTP/1.1 ").skip(1).map(|response| &response[..3]).collect();
+    assert_eq!(statuses, ["200", "200", "400"]);
+}
 
-    kill_process(Pid::from_child(&server.process), Signal::INT).unwrap();
-    wait_for(|| server.process.try_wait().unwrap());
-    assert!(!file.exists());
+/// Only root can start a process of another user.
+#[cfg(target_os = "linux")]
+#[test]
+fn the_token_is_of_no_use_to_another_user() {
+    use std::os::unix::process::CommandExt;
+
+    const NOBODY: u32 = 65534;
+    let own = rustix::process::geteuid();
+    let (user, status) = if own.is_root() { (NOBODY, "403") } else { (own.as_raw(), "200") };
+    let server = Server::start("");
+    let script = format!(
+        "exec 3<>/dev/tcp/{}; printf 'GET /{}/session HTTP/1.0\\r\\nHost: localhost\\r\\n\\r\\n' >&3; cat <&3",
+        server.host.replace(':', "/"),
+        server.token
+    );
+    let output = Command::new("bash").args(["-c", &script]).uid(user).current_dir("/").output().unwrap();
+    assert!(output.stdout.starts_with(format!("HTTP/1.1 {status}").as_bytes()), "{output:?}");
 }

@@ -263,12 +263,13 @@ fn greeting(cluster: &Cluster, up: &[usize], accepts_commands: bool) -> String {
     let commands =
         if accepts_commands { format!("  {}\n\n{others}", command(&order)) } else { String::new() };
     format!(
-        "{servers}\n  {}\n\n\
+        "{}{servers}\n  {}\n\n\
          Try this in a second terminal:\n  \
          redis-cli -p {} set greeting hello\n  \
          redis-cli -p {} get greeting\n\
          {commands}\n\
          Ctrl-C stops the cluster.\n\n",
+        labloopback::warning(),
         cluster.folder.path().display(),
         cluster.address(first).port(),
         cluster.address(second).port(),

@@ -5,4 +5,3 @@ pub(crate) mod files;
 pub(crate) mod json_lines;
 pub(crate) mod open_files;
 pub(crate) mod program;
-pub(crate) mod socket_owner;

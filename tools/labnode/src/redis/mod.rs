@@ -9,7 +9,6 @@
 mod coalesce;
 mod commands;
 mod connection;
-mod guard;
 mod info;
 mod parking;
 mod read_modify_write;
@@ -27,7 +26,8 @@ use parking_lot::Mutex;
 
 use self::coalesce::Coalescer;
 use self::connection::{Connection, Service};
-pub(crate) use self::guard::Guard;
+use labloopback::{Guard, refuse};
+
 use self::thread_pool::ThreadPool;
 use crate::node::Node;
 use crate::os::accept::accept_each;
@@ -56,8 +56,12 @@ pub(crate) fn listen(listener: TcpListener, node: Arc<Node>, guard: Option<Guard
         format!("-ERR this server cannot accept any more connections: its limit is {most}{advice}\r\n").into()
     };
     accept_each("client", listener, most, full, move |stream, permit| {
-        if guard.as_ref().is_some_and(|guard| !guard.admits(&stream)) {
-            return;
+        // On a department's server, all users type the book's port.
+        if let Some(guard) = guard.filter(|guard| !guard.admits(&stream)) {
+            let advice = "use the port that your own `cargo lab cluster` has printed";
+            let reply =
+                format!("-DENIED this cluster belongs to {}; {advice}\r\n", guard.owner().escape_debug());
+            return refuse(&stream, reply.as_bytes());
         }
         match Connection::new(&service, stream, permit) {
             Ok(connection) => connection.serve(Vec::new()),

@@ -1,52 +1,57 @@
 //! Listens on loopback, and accepts requests only from the page itself.
 //!
 //! Any website can make a browser send requests to loopback. So every path starts with a random token, the `Host`
-//! check defeats DNS rebinding, and the `Origin` check rejects cross-site requests.
+//! check defeats DNS rebinding, and the `Origin` check rejects cross-site requests. Other users of the machine can read
+//! the token on the browser's command line, so their connections are refused.
 
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Read};
 use std::net::{Ipv4Addr, TcpListener};
 use std::sync::Arc;
+use std::thread;
 
+use http::response::Builder;
+use http::{Method, Request, Response, StatusCode, header};
 use lab::os::archive::read_within;
 use lab::os::nonce;
-use oxhttp::Server;
-use oxhttp::model::response::Builder;
-use oxhttp::model::{Body, Method, Request, Response, StatusCode, header};
+use labloopback::Guard;
 
+use crate::connections::{self, Handler};
 use crate::routes::{Content, HttpError, SCENARIO_MAX, Site};
-
-/// Each connection has a thread. A browser opens about six.
-const CONNECTIONS_MAX: usize = 64;
 
 /// The page has the rest of its policy in a `meta` element, which cannot contain this directive.
 const POLICY: &str = "frame-ancestors 'none'";
 
 /// Serves `site` on background threads, and returns the page's URL. Port 0 means any free port.
 pub(crate) fn listen(site: Arc<Site>, port: u16) -> io::Result<String> {
-    // OxHTTP does not report the port that it has bound, so find a free one first.
-    let address = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?.local_addr()?;
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
+    let address = listener.local_addr()?;
     let prefix = format!("/{}/", nonce());
     let url = format!("http://{address}{prefix}");
-    let server = Server::new(move |request| {
+    let handler: Arc<Handler> = Arc::new(move |request, body| {
         let response = Response::builder();
         // The page's requests are relative, so its address must end in a slash.
         if prefix.strip_suffix('/') == Some(request.uri().path()) {
             let redirect = response.status(StatusCode::FOUND).header(header::LOCATION, &prefix);
             return finish(redirect, Content::Text, String::new());
         }
-        match handle(&site, &prefix, request) {
+        match handle(&site, &prefix, request, body) {
             Ok((content, body)) => finish(response, content, body),
             Err(HttpError(status, reason)) => finish(response.status(status), Content::Text, reason),
         }
     });
-    server.bind(address).with_max_concurrent_connections(CONNECTIONS_MAX).spawn()?;
+    thread::Builder::new().spawn(move || connections::accept(&listener, Guard::new(), &handler))?;
     Ok(url)
 }
 
-fn handle(site: &Site, prefix: &str, request: &mut Request<Body>) -> Result<(Content, String), HttpError> {
+fn handle(
+    site: &Site,
+    prefix: &str,
+    request: &Request<()>,
+    body: &mut dyn Read,
+) -> Result<(Content, String), HttpError> {
     let path =
         authorize(request, prefix).map_err(|reason| HttpError(StatusCode::FORBIDDEN, reason.into()))?;
-    let body = read_within(request.body_mut(), SCENARIO_MAX).map_err(|error| match error.kind() {
+    let body = read_within(body, SCENARIO_MAX).map_err(|error| match error.kind() {
         ErrorKind::FileTooLarge => {
             HttpError(StatusCode::PAYLOAD_TOO_LARGE, "the scenario is too large".into())
         }
@@ -56,7 +61,7 @@ fn handle(site: &Site, prefix: &str, request: &mut Request<Body>) -> Result<(Con
 }
 
 /// Returns the path after the token, or the check that failed.
-fn authorize(request: &Request<Body>, prefix: &str) -> Result<String, &'static str> {
+fn authorize(request: &Request<()>, prefix: &str) -> Result<String, &'static str> {
     let path = request.uri().path().strip_prefix(prefix);
     let path =
         path.ok_or("the token is missing or outdated; open the whole address that `cargo lab play` printed")?;
@@ -79,7 +84,7 @@ fn authorize(request: &Request<Body>, prefix: &str) -> Result<String, &'static s
         .ok_or("the Origin header does not match the Host header; forward the port without rewriting them")
 }
 
-fn finish(response: Builder, content: Content, body: String) -> Response<Body> {
+fn finish(response: Builder, content: Content, body: String) -> Response<String> {
     let media_type = match content {
         Content::Page => "text/html",
         Content::Json => "application/json",
@@ -92,6 +97,6 @@ fn finish(response: Builder, content: Content, body: String) -> Response<Body> {
         // With `no-referrer`, a POST could have `Origin: null`.
         .header(header::REFERRER_POLICY, "same-origin")
         .header(header::CACHE_CONTROL, "no-store")
-        .body(body.into())
+        .body(body)
         .expect("the headers are valid")
 }

@@ -10,7 +10,6 @@ use std::net::TcpStream;
 /// # Errors
 ///
 /// If the kernel does not answer, or knows no such socket.
-#[cfg(target_os = "linux")]
 pub(crate) fn owner_of_peer(stream: &TcpStream) -> io::Result<Option<u32>> {
     use std::io::Read;
     use std::net::SocketAddr;
@@ -63,27 +62,4 @@ pub(crate) fn owner_of_peer(stream: &TcpStream) -> io::Result<Option<u32>> {
     let user = number(64);
     let inode = number(68);
     Ok((inode != 0 && state != TCP_LISTEN).then_some(user))
-}
-
-/// Other systems cannot tell.
-#[cfg(not(target_os = "linux"))]
-pub(crate) fn owner_of_peer(_stream: &TcpStream) -> io::Result<Option<u32>> {
-    Err(io::ErrorKind::Unsupported.into())
-}
-
-#[cfg(all(test, target_os = "linux"))]
-mod tests {
-    use std::net::TcpListener;
-
-    use super::*;
-
-    #[test]
-    fn an_open_socket_has_an_owner_and_a_closed_one_has_none() {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
-        let (stream, _) = listener.accept().unwrap();
-        assert_eq!(owner_of_peer(&stream).unwrap(), Some(rustix::process::geteuid().as_raw()));
-        drop(client);
-        assert_eq!(owner_of_peer(&stream).unwrap(), None);
-    }
 }
