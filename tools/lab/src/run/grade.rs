@@ -41,6 +41,11 @@ impl Grade {
         self.run.report.as_ref().is_some_and(|report| report.leads.is_brief)
     }
 
+    /// The last seeds that the test was asked to run. A failure is from these.
+    pub fn last_seeds(&self) -> Option<SeedRange> {
+        self.seeds.last().copied()
+    }
+
     /// False if the test's process died, or never ran.
     pub fn has_verdict(&self) -> bool {
         !self.run.has_died && !self.run.is_skipped

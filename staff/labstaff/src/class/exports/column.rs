@@ -48,8 +48,56 @@ impl Column {
         rows[self.heading][self.place].trim()
     }
 
-    /// The points that the column is worth, or the reason why they are unknown.
-    pub(super) fn maximum(&self) -> Result<f64, String> {
+    /// The points that the column is worth, if the user has said `out_of`.
+    ///
+    /// # Errors
+    ///
+    /// If they are unknown, or if the file says otherwise.
+    pub(super) fn worth(&self, rows: &[Vec<String>], out_of: Option<f64>) -> Result<f64, String> {
+        let Some(out_of) = out_of else {
+            return self
+                .maximum()
+                .map_err(|why| format!("{why}. Say what the column is worth with --out-of POINTS"));
+        };
+        match self.maximum().ok().or_else(|| self.maximum_in_worksheet(rows)) {
+            Some(stated) if stated != out_of => Err(format!(
+                "the file says that it is worth {stated} points, not {out_of}. Correct --out-of, or change the maximum \
+                 in the course system and download the file again"
+            )),
+            _ => Ok(out_of),
+        }
+    }
+
+    /// True for Moodle's grading worksheet, which has only one assignment.
+    pub(super) fn is_in_worksheet(&self, rows: &[Vec<String>]) -> bool {
+        let titles: Vec<String> = rows[self.heading].iter().map(|title| plain(title)).collect();
+        let is_titled = |(grade, maximum): &(&str, &str)| {
+            titles[self.place] == *grade && titles.iter().any(|title| title == maximum)
+        };
+        WORKSHEET.iter().any(is_titled) || self.maximum_in_worksheet(rows).is_some()
+    }
+
+    /// In any language, each row of a worksheet starts with the word for "participant" and a number, and has the
+    /// maximum after the grade. A table of another kind can look alike, so this never decides a grade.
+    fn maximum_in_worksheet(&self, rows: &[Vec<String>]) -> Option<f64> {
+        let mut common = None;
+        for row in rows[self.heading + 1..].iter().filter(|row| !row.is_empty()) {
+            let word = row[0].trim_end_matches(|letter: char| letter.is_ascii_digit());
+            let is_participant = word != row[0] && word.starts_with(char::is_alphabetic) && word.len() > 3;
+            let own = (word, number(row.get(self.place + 1)?)?);
+            if !is_participant || *common.get_or_insert(own) != own {
+                return None;
+            }
+        }
+        common.map(|(_, maximum)| maximum)
+    }
+
+    pub(super) fn is_blackboards(&self, rows: &[Vec<String>]) -> bool {
+        plain(self.title(rows)).contains("[total pts:")
+    }
+
+    /// The points that the file states, or the reason why they are unknown.
+    fn maximum(&self) -> Result<f64, String> {
         let stated = self.stated.as_deref().ok_or("the gradebook does not state its maximum")?;
         let maximum = number(stated).filter(|maximum| *maximum > 0.0);
         maximum.ok_or_else(|| format!("its maximum, '{stated}', is not clearly a positive number of points"))

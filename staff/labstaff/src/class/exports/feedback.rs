@@ -14,6 +14,7 @@ use super::summary::{Summary, Topic};
 use crate::class::feedback::{Document, FEEDBACK, Scaling};
 use crate::class::results_folder::results;
 use crate::class::roster::systems::{canvas, moodle};
+use crate::privacy;
 use crate::zip::zip;
 
 const PAGE: &str = "feedback.html";
@@ -40,7 +41,13 @@ pub(super) fn write(
             Some(_) => {
                 let mut report = reports[&**name].clone();
                 report.facts.name = student.unwrap_or(report.facts.name);
-                entry(name, upload, &results::feedback_on(out, name, &report, scaling)?.self_contained())
+                let withheld = graded.tests.iter().filter(|test| test.is_withheld);
+                let withheld = withheld.map(|test| (&*test.id, test.report())).collect();
+                entry(
+                    name,
+                    upload,
+                    &results::feedback_on(out, name, &report, scaling, &withheld)?.self_contained(),
+                )
             }
             None => Err("it has no score"),
         };
@@ -51,7 +58,15 @@ pub(super) fn write(
     }
     let archive = zip(&files, |_| false);
     drop(progress);
+    Output::Feedback.check(file)?;
+    let is_new = !file.exists();
+    if file.is_file() {
+        privacy::close(file);
+    }
     Output::Feedback.write(file, archive)?;
+    if is_new {
+        privacy::protect_new(file, 0o600);
+    }
     let mut note = format!(
         "{} has the feedback for {} of {} submissions. Its file names follow the source code of Canvas \
          and Moodle, but no real upload has been tested: check one student's feedback afterwards, and read \

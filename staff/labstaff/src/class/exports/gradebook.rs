@@ -22,6 +22,9 @@ use crate::stderr::{folded, shortened};
 /// What course systems write into a cell that has no grade: Moodle a dash, and Blackboard a status.
 const EMPTY: [&str; 3] = ["", "-", "needs grading"];
 
+const DOWNLOAD_AGAIN: &str =
+    "after each upload, download the gradebook again: an old download hides the grades entered since";
+
 /// The aliases of the format `canvas`.
 pub(super) const OTHER_SYSTEMS: [&str; 3] = ["moodle", "blackboard", "brightspace"];
 
@@ -42,9 +45,9 @@ pub(crate) struct GradebookArguments {
     /// For a gradebook: the points that the column is worth, if the file does not say.
     #[arg(long, value_name = "POINTS", value_parser = parse_maximum)]
     out_of: Option<f64>,
-    /// Has no effect: points are always scaled to the column.
+    /// For a gradebook: also fill in the cells that have another grade.
     #[arg(long)]
-    pub(super) scale: bool,
+    replace: bool,
     /// For a gradebook: the column that the submissions are named after.
     #[arg(long = "match", value_name = "TITLE")]
     only: Option<String>,
@@ -117,9 +120,8 @@ fn fill(
     let mut rows = table.by_line();
     let column = Column::find(&rows, arguments.column.as_deref().unwrap_or_default())?;
     let title = column.title(&rows);
-    let maximum = arguments.out_of.map_or_else(|| column.maximum(), Ok).map_err(|why| {
-        format!("cannot fill in '{title}': {why}. Say what the column is worth with --out-of POINTS")
-    })?;
+    let maximum =
+        column.worth(&rows, arguments.out_of).map_err(|why| format!("cannot fill in '{title}': {why}"))?;
     if let Some(full) = class.iter().map(Graded::full_points).find(|full| f64::from(*full) != maximum) {
         summary.add(
             Topic::Note,
@@ -136,6 +138,7 @@ fn fill(
     let mut filled = BTreeSet::new();
     let mut students = BTreeMap::<_, Vec<_>>::new();
     let mut penalized = Vec::new();
+    let mut unchanged = 0;
     for (row, graded) in rows_of(&people, authors, class, summary) {
         let Some(points) = graded.scaled(maximum) else { continue };
         students.entry(graded.name.clone()).or_default().push(people.name(row).into());
@@ -151,7 +154,15 @@ fn fill(
             continue;
         }
         let new = points.to_string().replace('.', mark);
-        if is_numeric(old) && number(old) != Some(points) {
+        if number(old) == Some(points) {
+            unchanged += 1;
+            continue;
+        }
+        if is_numeric(old) && !arguments.replace {
+            summary.add(Topic::Kept, format!("{student} has {old}, but the results give {new}"));
+            continue;
+        }
+        if is_numeric(old) {
             summary.add(Topic::Replaced, format!("{student} had {old}, and now has {new}"));
         }
         if graded.is_scaled() {
@@ -174,10 +185,18 @@ fn fill(
         );
         summary.add(Topic::Late, text);
     }
-    let [skipped, replaced, unmatched] =
-        [Topic::Skipped, Topic::Replaced, Topic::Unmatched].map(|topic| summary.count(topic));
+    let [skipped, replaced, unmatched, kept] =
+        [Topic::Skipped, Topic::Replaced, Topic::Unmatched, Topic::Kept].map(|topic| summary.count(topic));
     summary.totals =
         format!("{} filled, {skipped} skipped, {replaced} replaced, {unmatched} unmatched", filled.len());
+    for (count, word) in [(kept, "kept"), (unchanged, "unchanged")] {
+        if count > 0 {
+            summary.totals += &format!(", {count} {word}");
+        }
+    }
+    summary.add(Topic::Note, DOWNLOAD_AGAIN.into());
+    // Blackboard's "Uploading External Grade Center Items" asks for that.
+    table.quotes_all = column.is_blackboards(&rows);
     table.rows = upload::reduced(&rows, &column, &people, &filled);
     let mut left_out: BTreeSet<String> = class.iter().map(|graded| graded.name.clone()).collect();
     for author in authors {
@@ -329,13 +348,13 @@ Participant 9,Kim Lee,,5
     fn an_upload_has_one_grade_column_the_filled_rows_and_what_its_importer_needs() {
         assert_eq!(
             uploaded(CANVAS, "Raft", "enagy"),
-            "Student,ID,SIS User ID,SIS Login ID,Section,Raft (9)\n    Points Possible,,,,,5\n\"Nagy, Eva\",31,0042,enagy,\"A, B\",1\n"
+            "Student,ID,SIS User ID,SIS Login ID,Section,Raft (9)\n\"Nagy, Eva\",31,0042,enagy,\"A, B\",1\n"
         );
         let worksheet = "Identifier,Full name,Status,Grade,Maximum Grade,Last modified (submission),Last modified (grade),Feedback comments\n\
                          Participant 7,Eva Nagy,Submitted,,5,\"Monday, 4 January 2027, 9:00 AM\",-,Old\nParticipant 9,Kim Lee,,3,5,-,-,\n";
         assert_eq!(
             uploaded(worksheet, "Grade", "Eva Nagy_7_assignsubmission_file"),
-            "Identifier,Full name,Grade,Last modified (grade)\nParticipant 7,Eva Nagy,1,-\n"
+            worksheet.replace("Submitted,,", "Submitted,1,").replace("Participant 9,Kim Lee,,3,5,-,-,\n", "")
         );
         let moodle = "First name,Last name,Email address,Essay,Raft,Course total,Last downloaded from this course\n\
                       Eva,Nagy,e@example.edu,7,-,7,1799000000\nKim,Lee,k@example.edu,5,2,7,1799000000\n";
@@ -346,7 +365,7 @@ Participant 9,Kim Lee,,5
         let blackboard = "Last Name,First Name,Username,Essay [Total Pts: 10 Score] |8,Raft [Total Pts: 5 Score] |9\nNagy,Eva,enagy,7,\nLee,Kim,klee,,\n";
         assert_eq!(
             uploaded(blackboard, "Raft", "enagy"),
-            "Last Name,First Name,Username,Raft [Total Pts: 5 Score] |9\nNagy,Eva,enagy,1\n"
+            "\"Last Name\",\"First Name\",\"Username\",\"Raft [Total Pts: 5 Score] |9\"\n\"Nagy\",\"Eva\",\"enagy\",\"1\"\n"
         );
         let brightspace = "OrgDefinedId,Last Name,First Name,Essay Points Grade,Raft Points Grade,End-of-Line Indicator\n#s1,Nagy,Eva,7,,#\n#s2,Lee,Kim,,,#\n";
         assert_eq!(
@@ -470,15 +489,51 @@ Participant 9,Kim Lee,,5
         let mut class = class(&["a", "b", "c", "d", "e", "f"]);
         class[4].status = "nothing-to-grade".into();
         let (cells, summary) = entered(text, &column("Raft"), &class, "");
-        assert_eq!(cells, "1|2|3|EX|4");
+        assert_eq!(cells, "3.50|2.00|3|EX|4");
         let expected = [
-            "replaced: a in line 2 had 3.50, and now has 1",
+            &format!("note: {DOWNLOAD_AGAIN}"),
+            "kept: a in line 2 has 3.50, but the results give 1",
             "skipped: e: nothing to grade",
             "skipped: d in line 5 keeps 'EX'; clear the cell to enter the points",
             "unmatched: f matches no student",
             super::super::summary::ADVICE,
-            "3 filled, 2 skipped, 1 replaced, 1 unmatched",
+            super::super::summary::ON_KEPT,
+            "1 filled, 2 skipped, 0 replaced, 1 unmatched, 1 kept, 1 unchanged",
         ];
         assert_eq!(summary, expected.join("\n"));
+        let (cells, summary) =
+            entered(text, &GradebookArguments { replace: true, ..column("Raft") }, &class, "");
+        assert_eq!(cells, "1|2.00|3|EX|4");
+        assert!(summary.contains("replaced: a in line 2 had 3.50, and now has 1"), "{summary}");
+    }
+
+    #[test]
+    fn moodles_files_keep_what_their_importers_need_in_any_language() {
+        let upload = |text: &str, title: &str, only: &str, out_of| {
+            let arguments =
+                GradebookArguments { out_of: Some(out_of), only: Some(only.into()), ..column(title) };
+            let authors = authors(&["Eva".into()], &BTreeMap::new());
+            let filled = fill(
+                Table::of(text).unwrap(),
+                &arguments,
+                &authors,
+                &class(&["Eva"]),
+                &mut Summary::default(),
+            );
+            filled.map(|filled| String::from_utf8(filled.table).unwrap())
+        };
+        let worksheet = "Identifiant,Nom complet,Statut,Note,Note maximale,Dernière modification (note),Feedback\n\
+                         Participant7,Eva,Remis,,\"20,00\",-,Bien\n";
+        assert_eq!(
+            upload(worksheet, "Note", "Nom complet", 20.0),
+            Ok(worksheet.replace("Remis,,", "Remis,4,"))
+        );
+        assert!(upload(worksheet, "Note", "Nom complet", 100.0).unwrap_err().contains("worth 20"));
+        let gradebook =
+            "Prénom,Courriel,Essai,Raft,Dernier téléchargement\nEva,e@example.edu,7,-,1799000000\n";
+        assert_eq!(
+            upload(gradebook, "Raft", "Prénom", 5.0).unwrap(),
+            "Prénom,Courriel,Raft,Dernier téléchargement\nEva,e@example.edu,1,1799000000\n"
+        );
     }
 }

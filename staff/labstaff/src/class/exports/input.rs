@@ -65,9 +65,14 @@ pub(super) struct TestResult {
     report: Option<String>,
     #[serde(default)]
     hidden: bool,
-    /// The runs that it has had. Hidden seeds count only after the public ones have passed.
+    /// True if the grader saw it fail on a hidden seed. Older results lack this.
+    on_hidden_seed: Option<bool>,
+    failed_seed: Option<u64>,
     #[serde(default)]
     seeds: Vec<Run>,
+    /// True if `report` only says that the real one is withheld.
+    #[serde(skip)]
+    pub(super) is_withheld: bool,
 }
 
 impl Graded {
@@ -90,20 +95,20 @@ impl Graded {
         let mut withheld = 0;
         for test in self.tests.iter_mut().filter(|test| !test.passed && test.report.is_some()) {
             let Some(class) = test.class else { continue };
-            if test.hidden {
-                test.report = Some(format!(
-                    "FAIL {}  ({class})\nThis test is hidden, so its report is withheld.\n",
-                    test.id
-                ));
-            } else if test.seeds.iter().any(|run| run.seed >= hidden_seeds::FIRST) {
-                test.report = Some(format!(
-                    "FAIL {id}  ({class})\nIt failed on a hidden seed, so its report is withheld. To find such a run:\n  \
-                     cargo lab test {id} --seeds 1000\n",
-                    id = test.id
-                ));
-            } else {
-                continue;
-            }
+            let id = &test.id;
+            let why = match test.on_hidden_seed {
+                _ if test.hidden => "This test is hidden, so its report is withheld.".into(),
+                Some(true) => format!(
+                    "It failed on a hidden seed, so its report is withheld. To find such a run:\n  \
+                     cargo lab test {id} --seeds 1000"
+                ),
+                None if test.may_name_hidden_seed() => {
+                    "Its report may name a hidden seed, so it is withheld.".into()
+                }
+                _ => continue,
+            };
+            test.report = Some(format!("FAIL {id}  ({class})\n{why}\n"));
+            test.is_withheld = true;
             withheld += 1;
         }
         withheld
@@ -201,6 +206,12 @@ impl Graded {
 }
 
 impl TestResult {
+    /// For an older result. A process that died has recorded no run for its last seed.
+    fn may_name_hidden_seed(&self) -> bool {
+        let has_died = self.class == Some(Class::Safety) && self.failed_seed.is_none();
+        has_died || self.seeds.iter().any(|run| run.seed >= hidden_seeds::FIRST)
+    }
+
     /// The test's ID and title.
     pub(super) fn name(&self) -> String {
         if self.title.is_empty() { self.id.clone() } else { format!("{}: {}", self.id, self.title) }

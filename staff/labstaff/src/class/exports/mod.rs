@@ -51,12 +51,13 @@ For a gradebook, specify the file and the column. The points are scaled to the c
 matched by the ID and the name in its file name, or else by a name that is exact and unique. If there is any \
 doubt, its row is left out, and so are all other assignments:
   cargo lab export canvas OUT --gradebook in.csv --column \"Lab 2\" >out.csv
+Only empty cells are filled, unless you pass --replace. Download the gradebook again after each upload.
 
 With --feedback, each student's feedback is also written to a zip archive, under the name of their submission in the \
 download. Upload it with \"Re-Upload Submissions\" in Canvas, or \"Upload multiple feedback files in a \
 zip\" in Moodle.
 
-Read the summary on standard error before you upload. It lists zeros, replaced grades, ignored source files, missing or \
+Read the summary on standard error before you upload. It lists zeros, kept or replaced grades, ignored source files, missing or \
 unused late days, and submissions that were skipped or not matched. A submission that was skipped, or that has a kit error, has no \
 score in any format.
 
@@ -142,12 +143,6 @@ pub(crate) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), E
     }
     let mut summary = Summary::of(&class, &arguments.out, graded);
     drop(progress);
-    if arguments.gradebook.scale {
-        summary.add(
-            Topic::Note,
-            "--scale has no effect: the whole points of each report are always scaled".into(),
-        );
-    }
     let (scaled, skipped) =
         (graded.iter().filter(|graded| graded.is_scaled()).count(), summary.count(Topic::Skipped));
     summary.totals = format!("{} exported, {scaled} scaled, {skipped} skipped", graded.len() - skipped);

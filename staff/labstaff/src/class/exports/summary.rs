@@ -17,6 +17,8 @@ pub(super) const ADVICE: &str = "To enter these, pass --names FILE, a CSV file w
     student (an ID, a login or an email address), or a roster of Classroom 50 or GitHub Classroom. An empty student \
     leaves a submission out. If the submissions are named after one column, pass --match TITLE.";
 
+pub(super) const ON_KEPT: &str = "To replace the grades that were kept, repeat the command with --replace.";
+
 /// The kinds of lines, in the order in which they are printed. Each line starts with its kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Topic {
@@ -27,6 +29,7 @@ pub(super) enum Topic {
     Unused,
     Zero,
     Replaced,
+    Kept,
     Skipped,
     Unreturned,
     Feedback,
@@ -118,6 +121,9 @@ impl fmt::Display for Summary {
         }
         if self.count(Topic::Unmatched) > 0 {
             writeln!(f, "{}", folded(ADVICE))?;
+        }
+        if self.count(Topic::Kept) > 0 {
+            writeln!(f, "{}", folded(ON_KEPT))?;
         }
         self.reviews.iter().chain(&self.warnings).try_for_each(|warning| writeln!(f, "{warning}"))?;
         f.write_str(&self.totals)

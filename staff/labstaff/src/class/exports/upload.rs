@@ -5,27 +5,25 @@
 
 use std::collections::BTreeSet;
 
-use super::column::{Column, is_points_possible};
+use super::column::Column;
 use crate::class::roster::matcher::Roster;
-use crate::class::roster::names::letters;
+use crate::class::roster::names::{is_number, letters};
 
 /// The titles of the columns that an importer needs besides those that identify students, in lower case and without
 /// punctuation. Blackboard needs none.
-const REQUIRED: [&str; 7] = [
+const REQUIRED: [&str; 3] = [
     // Canvas finds the first assignment by these: `header?` in `lib/gradebook_importer.rb`.
     "rootaccount",
     "section",
-    // Moodle's worksheet is rejected without it: `init` in `mod/assign/feedback/offline/importgradeslib.php`.
-    "lastmodifiedgrade",
-    "zuletztgeändertbewertung",
-    // By this, Moodle's gradebook detects a grade that is newer than the file: `grade/import/csv/classes/load_data.php`.
-    "lastdownloadedfromthiscourse",
-    "zuletztausdiesemkursgeladen",
     // Brightspace: "Importing grades" in its documentation.
     "endoflineindicator",
 ];
 
-/// The titles, Canvas's maximums and the `filled` rows, with only the `column` and those that the importer needs.
+/// The digits of a Unix time.
+const TIME_DIGITS: usize = 10;
+
+/// The titles and the `filled` rows, with only the `column` and those that the importer needs. Canvas's row of maximums
+/// is left out, because its importer would set the assignment's points from it.
 pub(super) fn reduced(
     rows: &[Vec<String>],
     column: &Column,
@@ -33,17 +31,26 @@ pub(super) fn reduced(
     filled: &BTreeSet<usize>,
 ) -> Vec<Vec<String>> {
     let titles = &rows[column.heading];
+    let all_have = |place: usize, test: fn(&str) -> bool| {
+        people.rows().all(|row| rows[row].get(place).is_some_and(|cell| test(cell)))
+    };
+    // Moodle's gradebook ends with the time of its download, by which the importer detects a newer grade, and is
+    // imported by email address or ID: `grade/import/csv/classes/load_data.php`. Its titles are translated.
+    let last = titles.len() - 1;
+    let is_moodles = all_have(last, |cell| cell.len() == TIME_DIGITS && is_number(cell));
+    // Moodle finds the worksheet's columns by their translated titles: `mod/assign/feedback/offline/importgradeslib.php`.
+    let is_worksheet = column.is_in_worksheet(rows);
     let is_kept = |&place: &usize| {
-        place == column.place
+        is_worksheet
+            || place == column.place
             || people.uses_column(place)
             || REQUIRED.contains(&letters(&titles[place]).as_str())
+            || (is_moodles && (place == last || all_have(place, |cell| cell.contains('@'))))
     };
     let places: Vec<usize> = (0..titles.len()).filter(is_kept).collect();
     let mut reduced = Vec::new();
-    for (row, cells) in rows.iter().enumerate().skip(column.heading) {
-        if row == column.heading || is_points_possible(cells) || filled.contains(&row) {
-            reduced.push(places.iter().map(|&place| cells.get(place).cloned().unwrap_or_default()).collect());
-        }
+    for &row in [column.heading].iter().chain(filled) {
+        reduced.push(places.iter().map(|&place| rows[row].get(place).cloned().unwrap_or_default()).collect());
     }
     reduced
 }

@@ -10,10 +10,10 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::class::scores::report::Report;
-use crate::class::verdicts::hidden_tests;
 use crate::class::verdicts::outcome::{NotBuilt, SubmissionOutcome};
 use crate::class::verdicts::unfinished::Unfinished;
 use crate::class::verdicts::unscored::{Score, Verdicts};
+use crate::class::verdicts::{hidden_seeds, hidden_tests};
 
 /// The version marker of a result file.
 pub(crate) const SCHEMA: &str = "raftlab/submission/1";
@@ -65,6 +65,14 @@ pub(crate) struct Run {
 }
 
 impl TestDetails {
+    /// Puts `report` in the place of everything that could give away a hidden seed or a hidden test.
+    pub(crate) fn withhold(&mut self, report: &str) {
+        self.report = Some(report.into());
+        self.summary = None;
+        self.failed_seed = None;
+        self.seeds.clear();
+    }
+
     pub(crate) fn has_report(&self) -> bool {
         !matches!(self.class, None | Some(Class::NotStarted | Class::NotJudged))
     }
@@ -111,6 +119,8 @@ pub(super) fn to_json(
                 let Some(report) = grade.report() else { continue };
                 let rule = report.sections.iter().find(|section| section.kind == SectionKind::Checked);
                 test["rule"] = rule.map(|section| &*section.title).into();
+                test["on_hidden_seed"] =
+                    grade.last_seeds().is_some_and(|seeds| seeds.first >= hidden_seeds::FIRST).into();
                 test["rule_id"] = report.rule.as_deref().into();
                 if hidden.contains(&grade.test.id) {
                     test["hidden"] = true.into();

@@ -51,16 +51,24 @@ pub(crate) fn read(out: &Path, name: &str) -> Option<Report> {
     Some(ResultFile::read(out, name)?.shown)
 }
 
-/// The feedback on the submission `name`, with its current `report`.
+/// The feedback on the submission `name`, with its current `report`. `withheld` has the texts that replace the reports of
+/// some tests, by their IDs.
 pub(crate) fn feedback_on(
     out: &Path,
     name: &str,
     report: &Report,
     scaling: Scaling,
+    withheld: &BTreeMap<&str, &str>,
 ) -> Result<Document, Error> {
     let mut file = ResultFile::read(out, name).ok_or_else(|| damaged(name))?;
     file.show(report);
-    Ok(feedback(report, &file.details().ok_or_else(|| damaged(name))?, scaling))
+    let mut details = file.details().ok_or_else(|| damaged(name))?;
+    for test in &mut details.tests {
+        if let Some(text) = withheld.get(&*test.id) {
+            test.withhold(text);
+        }
+    }
+    Ok(feedback(report, &details, scaling))
 }
 
 /// Reads the results of all submissions of a plan. They are large, so only what `keep` returns stays in memory.

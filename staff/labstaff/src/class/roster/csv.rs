@@ -5,7 +5,7 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
-use csv::{ReaderBuilder, StringRecordsIntoIter, Terminator, WriterBuilder};
+use csv::{QuoteStyle, ReaderBuilder, StringRecordsIntoIter, Terminator, WriterBuilder};
 use encoding_rs::{Encoding, UTF_8};
 use lab::Error;
 use lab::os::archive::read_file;
@@ -24,6 +24,8 @@ const CELL_BYTES_MAX: usize = 64 << 10;
 #[derive(Clone, Debug)]
 pub(crate) struct Table {
     pub(crate) rows: Vec<Vec<String>>,
+    /// True if every cell must be quoted when commas separate them.
+    pub(crate) quotes_all: bool,
     /// The encoding that the file's byte-order mark names, if it has one.
     marked: Option<&'static Encoding>,
     /// The index of the line on which each row starts. Lines without any text have no row, and a cell may span several.
@@ -68,7 +70,7 @@ impl Table {
         let separator = separator_of(&text, is_title);
         let (lines, rows) = rows_of(&text, separator)?.into_iter().unzip();
         let marked = Encoding::for_bom(bytes).map(|(encoding, _)| encoding);
-        Ok(Table { rows, marked, lines, separator, line_end })
+        Ok(Table { rows, quotes_all: false, marked, lines, separator, line_end })
     }
 
     /// Parses a table of a test, whose first row is its widest.
@@ -89,7 +91,12 @@ impl Table {
 
     /// Serializes the table in its original dialect.
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
-        let text = written(&self.rows, self.separator, self.line_end);
+        let quotes = if self.quotes_all && self.separator == b',' {
+            QuoteStyle::Always
+        } else {
+            QuoteStyle::Necessary
+        };
+        let text = written(&self.rows, self.separator, self.line_end, quotes);
         match self.marked {
             None => text.into_bytes(),
             Some(encoding) if encoding == UTF_8 => format!("\u{feff}{text}").into_bytes(),
@@ -108,12 +115,16 @@ pub(crate) fn heading(rows: &[Vec<String>], is_heading: impl Fn(&[String]) -> bo
 
 /// Formats a comma-separated row.
 pub(crate) fn line(cells: impl IntoIterator<Item = String>) -> String {
-    written(&[cells.into_iter().collect()], b',', Terminator::Any(b'\n'))
+    written(&[cells.into_iter().collect()], b',', Terminator::Any(b'\n'), QuoteStyle::Necessary)
 }
 
-fn written(rows: &[Vec<String>], separator: u8, line_end: Terminator) -> String {
-    let mut writer =
-        WriterBuilder::new().flexible(true).delimiter(separator).terminator(line_end).from_writer(Vec::new());
+fn written(rows: &[Vec<String>], separator: u8, line_end: Terminator, quotes: QuoteStyle) -> String {
+    let mut writer = WriterBuilder::new()
+        .flexible(true)
+        .delimiter(separator)
+        .terminator(line_end)
+        .quote_style(quotes)
+        .from_writer(Vec::new());
     for row in rows {
         writer.write_record(row).expect("a vector can be written to");
     }
@@ -165,9 +176,36 @@ fn rows_of(text: &str, separator: u8) -> Result<Vec<(usize, Vec<String>)>, Strin
         }
         rows.push((line, record.iter().map(String::from).collect()));
     }
-    let is_open = text.matches('"').count() % 2 == 1
-        && rows.last().is_some_and(|(_, row)| row.iter().any(|cell| cell.contains(['\n', '\r'])));
-    if is_open { Err("a quotation mark is not closed".into()) } else { Ok(rows) }
+    match unclosed_quote(text, separator.into()) {
+        Some(start) => Err(format!(
+            "line {}: a quotation mark is not closed",
+            text[..start].matches(line_end).count() + 1
+        )),
+        None => Ok(rows),
+    }
+}
+
+/// The position of a quotation mark that opens a cell, and is not closed at a cell's end. The `csv` crate never rejects
+/// one, but adds the following rows to its cell.
+fn unclosed_quote(text: &str, separator: char) -> Option<usize> {
+    let ends_cell = [separator, '\r', '\n'];
+    let mut start = 0;
+    while start < text.len() {
+        let mut rest = &text[start..];
+        if rest.starts_with('"') {
+            // A doubled mark closes the quotation, and opens it again.
+            while let Some(quoted) = rest.strip_prefix('"') {
+                let Some((_, after)) = quoted.split_once('"') else { return Some(start) };
+                rest = after;
+            }
+            let spans_lines = text[start..text.len() - rest.len()].contains(['\r', '\n']);
+            if spans_lines && !rest.is_empty() && !rest.starts_with(ends_cell) {
+                return Some(start);
+            }
+        }
+        start = text.len() - rest.len() + rest.find(ends_cell)? + 1;
+    }
+    None
 }
 
 #[cfg(test)]
@@ -189,7 +227,13 @@ mod tests {
         let text = line(cells.clone()) + &line(["x".into()]);
         assert_eq!(Table::of(text).unwrap().rows, [cells.to_vec(), vec!["x".into()]]);
         assert!(Table::of("").unwrap().rows.is_empty());
-        assert_eq!(Table::of("a,b\nc,\"d\ne,f\n").unwrap_err(), "a quotation mark is not closed");
+        for rows in ["c,\"d\ne,f\n", "c,\"d", "c,\"d\ne,\"f\n", "c,\"d\ne,\"f\"\n"] {
+            assert_eq!(
+                Table::of(format!("a,b\n{rows}")).unwrap_err(),
+                "line 2: a quotation mark is not closed"
+            );
+        }
+        assert_eq!(Table::of("a,b\n5\" disk,\"c\" d\n").unwrap().rows[1], ["5\" disk", "c d"]);
         assert!(Table::of(b"PK\x03\x04...").unwrap_err().contains("save it as CSV"));
     }
 

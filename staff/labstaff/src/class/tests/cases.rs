@@ -208,10 +208,8 @@ fn only_always_regrades_and_keeps_the_secret() {
 fn every_export_gives_the_percentage_of_the_report() {
     let course = ann_and_bob();
     assert_eq!(course.collect(ONE_DAY).unwrap()[0].out_of(), "40/44");
-    for (options, cells) in [("", "90.91|100|"), ("--out-of 44", "40|44|"), ("--out-of 44 --scale", "40|44|")]
-    {
-        assert_filled(&course, options, cells, "2 filled");
-    }
+    assert_filled(&course, "", "90.91|100|", "2 filled");
+    assert_refused(course.fill("--out-of 44"), "worth 100 points");
     for (format, score) in
         [("csv", ",40,44,"), ("junit", "40/44"), ("gradescope", ": 40,"), ("prairielearn", "0.9090")]
     {
@@ -252,7 +250,8 @@ fn a_german_moodle_needs_no_options() {
     );
     assert_eq!(
         course.export("canvas", "--gradebook @sheet.csv --column Bewertung").unwrap().0,
-        "ID;Vollständiger Name;Bewertung;Zuletzt geändert (Bewertung)\nTeilnehmer/in101;Jörg Müller;10;-\nTeilnehmer/in102;;20;-\n"
+        "ID;Vollständiger Name;Bewertung;Bestwertung;Zuletzt geändert (Bewertung)\n\
+         Teilnehmer/in101;Jörg Müller;10;20,00;-\nTeilnehmer/in102;;20;20,00;-\n"
     );
 }
 

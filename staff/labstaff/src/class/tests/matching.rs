@@ -70,11 +70,6 @@ fn classroom_50s_roster_gives_each_repositorys_student() {
 }
 
 #[test]
-fn scale_says_that_it_has_no_effect() {
-    assert_filled(&ann_and_bob(), "--scale", "100|100|", "note: --scale has no effect");
-}
-
-#[test]
 fn a_gradebook_is_exported_under_each_systems_name() {
     let course = ann_and_bob();
     let export = |format| course.export(format, "--gradebook @gradebook.csv --column Grade").unwrap();
