@@ -22,6 +22,7 @@ use crate::class::results_folder::{
 use crate::class::scores::report::Report;
 use crate::class::scores::scoring::grade_all;
 use crate::class::verdicts::unscored::Unscored;
+use crate::privacy;
 use crate::stderr::{folded, near, say, shortened};
 
 /// The text of `cargo lab collect --help`.
@@ -34,9 +35,9 @@ with their shards, and writes nothing. A result for other files, options or kits
 missing. Rerun those shards: submissions that already have results are skipped.
 
 Three options change points without regrading, in this order: --weight, --metadata and --adjustments. No verdict \
-changes. Each is stored in class-decisions.json, with the policy, and no shard replaces it. For example, this waives a \
-test, which lowers everyone's maximum, and so can lower the grade of those who passed it:
-  cargo lab collect OUT --weight 2b::backup=0
+changes. Each is stored in class-decisions.json, with the policy, and no shard replaces it. For example, this gives \
+everyone the points of a faulty test:
+  cargo lab collect OUT --weight 2b::backup=full
 
 For a sweep (`cargo lab sweep`), it prints the seeds that failed.
 
@@ -58,9 +59,10 @@ pub(crate) struct CollectArguments {
     #[arg(long = "weight", value_name = "ID=POINTS")]
     weights: Vec<WeightArgument>,
     /// A CSV file with the columns name, adjustment (whole points, such as 3 or -2) and reason. Students see their
-    /// reasons. It replaces the stored table, so a file with only the titles removes all adjustments.
+    /// reasons. Repeat it for more tables. Together they replace the stored one, so a file with only the titles removes all
+    /// adjustments.
     #[arg(long, value_name = "FILE")]
-    adjustments: Option<PathBuf>,
+    adjustments: Vec<PathBuf>,
     /// Adopt the catalogue's policy. Otherwise, an assignment keeps the one that it was first graded with. A new `credit`
     /// needs a regrade.
     #[arg(long)]
@@ -78,7 +80,7 @@ impl CollectArguments {
         for (is_given, setting) in [
             (self.update_policy, Setting::Policy),
             (self.metadata.is_some(), Setting::LateDays),
-            (self.adjustments.is_some(), Setting::Adjustments),
+            (!self.adjustments.is_empty(), Setting::Adjustments),
         ] {
             if is_given {
                 settings.push(setting);
@@ -102,6 +104,10 @@ pub(crate) fn no_results(arguments: &CollectArguments) -> Error {
 /// Records the new decisions, and writes the summary. Nothing is written unless every grade can be computed.
 pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result<(Plan, Vec<Report>), Error> {
     let CollectArguments { out, metadata, weights, adjustments, .. } = arguments;
+    // The rights of any other folder must stay as they are.
+    if Plan::read(out)?.is_some() {
+        privacy::open_folder(out)?;
+    }
     let _lock = Lock::for_writing(out)?;
     let mut stored = Plan::read(out)?.ok_or_else(|| no_results(arguments))?;
     if let Some(note) = decisions_file::apply(out, &mut stored)?
@@ -128,7 +134,7 @@ pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result
     if !arguments.update_policy {
         notes.extend(other_policies(&plan, &policies));
     }
-    if adjustments.is_some() {
+    if !adjustments.is_empty() {
         let old = &stored.decisions;
         // A waiver in the same command may pay an appeal twice too. If the stored decisions give no grades, this
         // command repairs them.
@@ -195,8 +201,8 @@ fn decide(
     if let Some(table) = &arguments.metadata {
         decisions.late = LateDays::given(table, &authors)?;
     }
-    if let Some(table) = &arguments.adjustments {
-        decisions.adjustments = Adjustments::read(table, &authors, unscored)?;
+    if !arguments.adjustments.is_empty() {
+        decisions.adjustments = Adjustments::read_all(&arguments.adjustments, &authors, unscored)?;
     }
     // The oldest folders may have penalties, but no table from which to compute them.
     let knows_late_days = arguments.metadata.is_some() || stored.assignment.is_some();

@@ -56,7 +56,7 @@ pub(crate) fn run(kit: &Kit, arguments: &SimilarArguments) -> Result<(), Error> 
     let mut modules: BTreeSet<&str> = students::modules().collect();
     modules.retain(|module| !provided.iter().any(|lab| lab.modules.iter().any(|own| own == module)));
     let submissions = discover::submissions_in(folder)?;
-    privacy::create_folder(out)?;
+    privacy::open_folder(out)?;
     let mut count = 0;
     for (name, place) in submissions {
         let mut submission = Submission::read(kit, &place, &modules)?;

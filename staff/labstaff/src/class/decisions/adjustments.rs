@@ -1,7 +1,7 @@
 //! Adjustments: points that the staff give to or take from one student, each with a reason.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use lab::Error;
 use serde::{Deserialize, Serialize};
@@ -17,7 +17,7 @@ use crate::class::scores::corrections::{Adjustment, POINTS_MAX};
 use crate::class::scores::report::Report;
 use crate::class::verdicts::facts::Facts;
 use crate::class::verdicts::unscored::Unscored;
-use crate::stderr::folded;
+use crate::stderr::{folded, say};
 
 const TABLE: &str = "the adjustments";
 
@@ -70,12 +70,45 @@ struct Parsed {
 }
 
 impl Adjustments {
-    /// Reads the table in `file`, for a `class` with these authors.
+    /// Reads the tables in `files`, for a `class` with these authors.
     ///
     /// # Errors
     ///
-    /// If a row is malformed, ambiguous, or would have no effect.
-    pub(crate) fn read(file: &Path, authors: &[Author], class: &[Unscored]) -> Result<Adjustments, Error> {
+    /// If a row is malformed, ambiguous, would have no effect, or is in two tables.
+    pub(crate) fn read_all(
+        files: &[PathBuf],
+        authors: &[Author],
+        class: &[Unscored],
+    ) -> Result<Adjustments, Error> {
+        if let [file] = files {
+            return Adjustments::read(file, authors, class);
+        }
+        // Each table may identify students in its own way, so the merged one names their submissions.
+        let mut merged = vec![["name", "adjustment", "reason"].map(String::from).to_vec()];
+        let mut places = BTreeMap::new();
+        for file in files {
+            let table = Adjustments::read(file, authors, class)?;
+            for warning in table.warnings(authors, &[]) {
+                say(&format!("{}:\n{warning}", file.display()));
+            }
+            for (name, (_, adjustments)) in match_rows(&table.0, authors).unwrap_or_default().found {
+                for (row, Adjustment { points, reason }) in adjustments {
+                    let place = format!("line {} of {}", row + 1, file.display());
+                    if let Some(earlier) =
+                        places.insert((name.clone(), points, plain(&reason)), place.clone())
+                    {
+                        return Err(Error::Usage(folded(&format!(
+                            "{place} repeats {earlier}. Delete one, or give it another reason.\nNothing was changed."
+                        ))));
+                    }
+                    merged.push(vec![name.clone(), points.to_string(), reason]);
+                }
+            }
+        }
+        Ok(if places.is_empty() { Adjustments::default() } else { Adjustments(merged) })
+    }
+
+    fn read(file: &Path, authors: &[Author], class: &[Unscored]) -> Result<Adjustments, Error> {
         let refusal =
             |why: String| Error::Usage(folded(&format!("{}: {why}.\nNothing was changed.", file.display())));
         let table = Table::read(file, |title| is_called(title, "adjustment") || is_called(title, "reason"))?;

@@ -25,9 +25,13 @@ fn stages(course: &Course, folder: &str) -> String {
 }
 
 #[test]
-fn a_provided_lab_earns_nothing_unless_it_is_named() {
+fn a_provided_lab_earns_nothing_unless_it_was_graded_before() {
     let mut course = course();
+    course.grade_with(usize::MAX, "2a --control none --out @lab2", &mut || {}).unwrap();
     start_at_lab_3(&mut course);
+    let refusal = course.grade("2a 2b::backup 3a --seeds 2").unwrap_err().to_string();
+    assert!(refusal.contains(" 3a --out ") && refusal.ends_with(" --seeds 2"), "{refusal}");
+    assert!(!course.path("out").exists());
     course.grade("--control none").unwrap();
     assert_eq!(stages(&course, "out"), "3a 3b");
     assert!(result(&course, "class")["asked"].as_str().unwrap().ends_with("--raft reference"));
@@ -89,7 +93,15 @@ fn other_users_cannot_open_new_results() {
 
     let course = course();
     course.grade(TESTS).unwrap();
-    assert_eq!(fs::metadata(course.path("out")).unwrap().permissions().mode() & 0o077, 0);
+    let rights = |name| fs::metadata(course.path(name)).unwrap().permissions().mode() & 0o077;
+    for _ in 0..2 {
+        course.collect_with("").unwrap();
+        course.export("csv", "--feedback @feedback.zip").unwrap();
+        assert_eq!(["out", "feedback.zip"].map(rights), [0; 2]);
+        for name in ["out", "feedback.zip"] {
+            fs::set_permissions(course.path(name), PermissionsExt::from_mode(0o755)).unwrap();
+        }
+    }
 }
 
 #[test]
@@ -97,23 +109,38 @@ fn a_system_that_shows_results_at_once_gets_no_hidden_seed_or_report() {
     let course = course();
     course.grade(TESTS).unwrap();
     let graded = result(&course, "betabo_102_9002");
-    for (is_hidden, seed, is_withheld) in [(false, 1, false), (false, FIRST, true), (true, 1, true)] {
+    // The grader's record decides. An older result has none.
+    for (is_hidden, recorded, seed, is_withheld) in [
+        (false, Some(false), 1, false),
+        (false, Some(true), 1, true),
+        (true, Some(false), 1, true),
+        (false, None, 1, false),
+        (false, None, FIRST, true),
+    ] {
         let mut edited = graded.clone();
         for list in ["/tests", "/verdicts/tests"] {
             let failed = &mut edited.pointer_mut(list).unwrap()[2];
             failed["report"] = "the secret".into();
             failed["hidden"] = is_hidden.into();
+            failed["on_hidden_seed"] = recorded.into();
+            failed["class"] = "safety".into();
+            failed["failed_seed"] = seed.into();
             failed["seeds"] = serde_json::json!([{ "seed": seed, "passed": false }]);
         }
         course.write("out/betabo_102_9002.json", &edited.to_string());
-        let shows = |option| {
-            course
-                .export("prairielearn", &format!("betabo_102_9002 {option}"))
-                .unwrap()
-                .0
-                .contains("the secret")
-        };
-        assert_eq!([shows(""), shows("--reveal-hidden")], [!is_withheld, true], "{is_hidden} {seed}");
+        for (option, is_shown) in [("", !is_withheld), ("--reveal-hidden", true)] {
+            let options = format!("betabo_102_9002 --feedback @feedback.zip {option}");
+            let (result, _) = course.export("prairielearn", &options).unwrap();
+            let mut archive =
+                zip::ZipArchive::new(fs::File::open(course.path("feedback.zip")).unwrap()).unwrap();
+            let page = std::io::read_to_string(archive.by_index(0).unwrap()).unwrap();
+            assert_eq!(
+                [&result, &page].map(|text| text.contains("the secret")),
+                [is_shown; 2],
+                "{recorded:?} {seed}"
+            );
+            assert_eq!(page.contains(&FIRST.to_string()), is_shown && seed == FIRST);
+        }
     }
 }
 
@@ -143,4 +170,18 @@ fn empty_rows_take_no_space_and_keep_the_line_numbers() {
     course.collect_with("--adjustments @appeals.csv").unwrap();
     assert_eq!(exported(&course), ["7", "5"]);
     assert!(fs::metadata(course.path("out/class-decisions.json")).unwrap().len() < 2000);
+}
+
+#[test]
+fn several_tables_of_adjustments_add_up_unless_they_share_a_row() {
+    let course = course();
+    course.grade(TESTS).unwrap();
+    course.write("first.csv", "name,adjustment,reason\nBo Beta,1,Appeal\n");
+    course.write("second.csv", "reason;name;adjustment\nStyle;Ada Alpha;-2\nRegrade;betabo_102_9002;1\n");
+    course.write("copy.csv", "name,adjustment,reason\nbetabo_102_9002,+1,appeal\n");
+    course.write("quotes.csv", "name,adjustment,reason\nAda Alpha,-1,\"see line 5\nBo Beta,2,\"Appeal\n");
+    course.collect_with("--adjustments @first.csv --adjustments @second.csv").unwrap();
+    assert_refused(course.collect_with("--adjustments @first.csv --adjustments @copy.csv"), "repeats");
+    assert_refused(course.collect_with("--adjustments @quotes.csv"), "not closed");
+    assert_eq!(exported(&course), ["5", "6"]);
 }

@@ -3,10 +3,12 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use lab::Error;
 use lab::commands::parse_count;
 use lab::kit::Code;
 use labgrading::Catalog;
 use lablauncher::code::{Whose, code, of_course};
+use laboutput::{quoted, quoted_word};
 
 use crate::class::results_folder::plan::{EVERYTHING, Plan, Shard};
 use crate::class::verdicts::control::Scope;
@@ -32,6 +34,8 @@ For the rest, see \"Grading\" in handouts/src/instructors-reference.md.
 Exit codes: 0 all submissions graded, regardless of their scores; 2 usage error; 3 the kit itself failed; 4 \
 interrupted.";
 
+const HIDDEN_SEEDS: u64 = 10;
+
 #[derive(Args, Debug)]
 pub(crate) struct GradeArguments {
     /// The folder that contains a folder or an archive for each submission. Nothing is written to it.
@@ -44,7 +48,7 @@ pub(crate) struct GradeArguments {
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = parse_count)]
     pub(crate) seeds: Option<u64>,
     /// Run each passing test on N hidden seeds, which students cannot try beforehand.
-    #[arg(long, value_name = "N", default_value_t = 10)]
+    #[arg(long, value_name = "N", default_value_t = HIDDEN_SEEDS)]
     pub(crate) hidden_seeds: u64,
     /// A file with the secret from which the hidden seeds are derived. By default, one is generated for each
     /// results folder.
@@ -114,6 +118,54 @@ impl GradeArguments {
     pub(crate) fn disabled_layers(&self) -> Vec<String> {
         let layers = Layer::value_variants().iter().filter(|layer| self.without.contains(layer));
         layers.filter_map(Layer::to_possible_value).map(|value| value.get_name().to_owned()).collect()
+    }
+
+    /// Refuses the named stages of labs that the course provides, unless the `earlier` plan has already graded them.
+    pub(super) fn check_provided(&self, catalog: &Catalog, earlier: Option<&Plan>) -> Result<(), Error> {
+        let Some(first) = catalog.first_lab() else { return Ok(()) };
+        let was_graded = |stage: &str| {
+            earlier.is_some_and(|plan| plan.stages().is_none_or(|stages| stages.contains(stage)))
+        };
+        let mut provided = Vec::new();
+        let mut others = Vec::new();
+        for name in &self.names {
+            let tests = catalog.select(std::slice::from_ref(name))?;
+            let is_refused = tests.iter().any(|test| {
+                catalog.provided_labs().iter().any(|lab| lab.id == test.lab()) && !was_graded(test.stage())
+            });
+            if is_refused { provided.push(name.as_str()) } else { others.push(name.as_str()) }
+        }
+        if provided.is_empty() {
+            return Ok(());
+        }
+        let mut text = folded(&format!(
+            "the course starts at lab {} (`first_lab` in tests/catalog.toml), so students have been given the code for {}. \
+             Nothing was graded.\nFor an assignment from before that, name the folder of its results, or remove `first_lab` \
+             while you grade it.",
+            first.id,
+            provided.join(" ")
+        ));
+        if !others.is_empty() {
+            text += &format!("\nTo grade the other stages:\n  {}", self.command_for(&others));
+        }
+        Err(Error::Usage(text))
+    }
+
+    /// This command with other `names`, and with the options that affect its grades or where it can run.
+    fn command_for(&self, names: &[&str]) -> String {
+        let mut words = vec!["cargo lab grade".into(), quoted(&self.submissions)];
+        words.extend(names.iter().map(|name| quoted_word(name)));
+        words.push(format!("--out {}", quoted(&self.out)));
+        words.extend(self.seeds.map(|seeds| format!("--seeds {seeds}")));
+        words.extend(
+            (self.hidden_seeds != HIDDEN_SEEDS).then(|| format!("--hidden-seeds {}", self.hidden_seeds)),
+        );
+        words.extend(self.secret.as_ref().map(|file| format!("--secret {}", quoted(file))));
+        words.extend(self.metadata.as_ref().map(|file| format!("--metadata {}", quoted(file))));
+        words.extend(self.shard.map(|Shard { number, of }| format!("--shard {number}/{of}")));
+        words.extend(self.kv.map(|_| "--kv reference".into()));
+        words.extend(self.allow_unsandboxed.then(|| "--allow-unsandboxed".into()));
+        words.join(" ")
     }
 
     /// The code to grade: the whole submission, or only its higher labs on top of the reference. An assignment keeps that

@@ -107,7 +107,9 @@ impl<'a> Class<'a> {
         list_kit: impl FnOnce(&[PathBuf]) -> Result<String, Error>,
     ) -> Result<Class<'a>, Error> {
         let (folder, out) = discover::places(kit, &arguments.submissions, &arguments.out)?;
-        let code = arguments.code(catalog, Plan::read(&out)?.as_ref());
+        let earlier = Plan::read(&out)?;
+        arguments.check_provided(catalog, earlier.as_ref())?;
+        let code = arguments.code(catalog, earlier.as_ref());
         let tests = code::select(catalog, code, &arguments.names)?;
         let submissions = discover::submissions_in(&folder)?;
         let mut left_out = discover::left_out(kit, code, &folder, &out);

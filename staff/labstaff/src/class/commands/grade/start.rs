@@ -35,7 +35,7 @@ pub(super) fn start(
     policy: Policy,
     kit_files: &str,
 ) -> Result<Folder, Error> {
-    privacy::create_folder(out)?;
+    privacy::open_folder(out)?;
     let _lock = Lock::for_writing(out)?;
     let mut record = Record::read(out)?;
     let summarized = summary_file::read(out).unwrap_or_default();

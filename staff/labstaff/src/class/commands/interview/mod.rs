@@ -80,7 +80,7 @@ pub(crate) fn run(
     let students = Students::at(catalog, path, stage, arguments)?;
     let out = arguments.out.clone().unwrap_or_else(|| kit.target().join("lab").join("interviews"));
     students.check_output(&out)?;
-    privacy::create_folder(&out)?;
+    privacy::open_folder(&out)?;
     let secret = Secret::of(&out, students.secret.as_deref(), Derivation::HmacSha256)?;
     let tree = WorkTree::of(kit, &left_out(kit, &students, &out)?)?;
     let mut tests = Vec::from_iter(&catalog.tests);
