@@ -59,15 +59,9 @@ pub(crate) struct ReleaseArguments {
     /// The folder for the kit, which must be empty or not exist yet; or a file such as kit.tar.gz.
     #[arg(value_name = "DIR")]
     place: PathBuf,
-    /// The same as --start-at 3.
-    #[arg(long)]
-    with_reference_raft: bool,
-    /// The same as --start-at 4.
-    #[arg(long)]
-    with_reference_kv: bool,
     /// With --with-answers: include the reference for the labs that LAB builds on. A course states `first_lab` in its
     /// catalogue instead.
-    #[arg(long, value_name = "LAB", conflicts_with_all = ["with_reference_raft", "with_reference_kv"])]
+    #[arg(long, value_name = "LAB")]
     start_at: Option<String>,
     /// Release the students' files as they are in this kit, even if they have answers, or if hidden code has an
     /// unknown file. Each case is named.
@@ -85,6 +79,9 @@ pub(crate) struct ReleaseArguments {
     /// With --update: proceed even if the kit in DIR is newer, belongs to another course, or would lose tests or code.
     #[arg(long, requires = "update")]
     force: bool,
+    /// With --update: add solutions to the kit without asking. Once students have them, that cannot be undone.
+    #[arg(long, requires = "update")]
+    add_solutions: bool,
 }
 
 /// The top-level folder in an archive.
@@ -123,13 +120,12 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
         // Without these options, `checked_files` accepts only reviewed answers.
         let solved =
             if start.is_some() || arguments.as_it_is { solutions::added(old, &files) } else { Vec::new() };
-        let is_intended = solved.is_empty() || (!arguments.force && solutions::confirm(&solved)?);
+        if !solved.is_empty() && !arguments.add_solutions {
+            solutions::confirm(&solved)?;
+        }
         update::publish(&place, old, &files, &identity, arguments.force)?;
         terminal::put(note);
-        match is_intended {
-            true => terminal::put(update::advice(old, &files)),
-            false => say(&solutions::warning(&solved, old, named, arguments.as_it_is)),
-        }
+        terminal::put(update::advice(old, &files));
         return Ok(());
     }
     match pack {
@@ -298,12 +294,7 @@ fn first_lab<'a>(
     let file = kit.root().join(CATALOG);
     let text = fs::read_to_string(&file).map_err(|error| Error::file("read", &file, &error))?;
     let stated = Catalog::read(&text)?.first_lab().and_then(|lab| catalog.lab(&lab.id));
-    let id = match &arguments.start_at {
-        Some(id) => id.as_str(),
-        None if arguments.with_reference_kv => "4",
-        None if arguments.with_reference_raft => "3",
-        None => return Ok(stated),
-    };
+    let Some(id) = &arguments.start_at else { return Ok(stated) };
     let lab = catalog.lab(id).ok_or_else(|| {
         Error::Usage(format!("tests/catalog.toml has no lab {id} to start at; nothing was written"))
     })?;

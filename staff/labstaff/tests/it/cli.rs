@@ -125,7 +125,7 @@ fn a_student_kit_has_what_students_need_and_nothing_of_the_staffs() {
 fn a_kit_for_lab_3_has_the_reference_raft_in_the_place_of_the_empty_one() {
     let folder = tempfile::tempdir().expect("a temporary folder can be created");
     // An existing empty folder will do.
-    let output = lab(&["release", path(folder.path()), "--with-answers", "--with-reference-raft"]);
+    let output = lab(&["release", path(folder.path()), "--with-answers", "--start-at", "3"]);
     assert_eq!(code(&output), 0, "{}", String::from_utf8_lossy(&output.stderr));
     let files = listing(folder.path());
     let raft: Vec<String> =
@@ -146,7 +146,7 @@ fn a_kit_can_start_at_any_lab_of_the_catalogue() {
     let staffs = small_kit();
     start_at(staffs.path(), "4");
     expect(staffs.path(), &["release", path(named.path())], 0, "");
-    expect(staffs.path(), &["release", path(by_flag.path()), "--with-reference-kv"], 0, "");
+    expect(staffs.path(), &["release", path(by_flag.path()), "--start-at", "4"], 0, "");
     assert!(named.path().join("labraft/src/raft/mod.rs").is_file());
     assert_eq!(read(&named.path().join("kit-files.txt")), read(&by_flag.path().join("kit-files.txt")));
     assert_eq!(code(&lab(&["release", path(unknown.path()), "--start-at", "none"])), 2);
@@ -162,7 +162,7 @@ fn in_student_kit(kit: &Path, arguments: &[&str]) -> Output {
 fn a_kit_for_lab_4_has_the_reference_of_the_labs_below_and_counts_its_stages() {
     let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let kit = folder.path();
-    let output = lab(&["release", path(kit), "--with-answers", "--with-reference-kv"]);
+    let output = lab(&["release", path(kit), "--with-answers", "--start-at", "4"]);
     assert_eq!(code(&output), 0, "{output:?}");
     for (file, original) in [
         ("labraft/src/raft/mod.rs", "staff/solutions/raft/mod.rs"),

@@ -103,12 +103,7 @@ fn an_update_is_read_from_either_archive_and_keeps_the_given_raft() {
     let kit = release("kit", &[]);
     for archive in ["new.tar.gz", "new.zip"] {
         fs::remove_file(kit.join("tests/raft_2a/main.rs")).expect("the kit has it");
-        expect(
-            &kit,
-            &["update", path(&release(archive, &["--with-reference-raft"]))],
-            0,
-            "1 file of the kit",
-        );
+        expect(&kit, &["update", path(&release(archive, &["--start-at", "3"]))], 0, "1 file of the kit");
     }
     let test = read(&kit.join("tests/raft_2a/main.rs")) + "fn my_own_test() {}\n";
     hand_in(&kit, "tests", &[("raft_2a/main.rs", &test), ("mine.rs", "")]);
@@ -135,12 +130,18 @@ fn an_update_is_published_into_the_folder_that_students_clone() {
     fs::write(kit.join("README.md"), "our course").expect("it can be written");
     release(&[], 2, "add --update");
     release(&["--update", "--course", "CS 2"], 2, "does not belong to the same course");
-    release(&["--update", "--with-reference-raft"], 2, "\n  first_lab = \"3\"\n");
+    release(&["--update", "--start-at", "3"], 2, "\n  first_lab = \"3\"\n");
     start_at(staffs.path(), "3");
     release(&["--update", "--start-at", "4"], 2, "\n  first_lab = \"4\"\n");
-    let said = release(&["--update"], 0, "belongs to the course \"CS 1\"");
-    assert!(said.contains("has added the solution of:\n  labraft/src/raft\n"), "{said}");
-    assert!(said.ends_with(" --update --force\n") && !said.contains("Commit and push"), "{said}");
+    for options in [&["--update"][..], &["--update", "--force"]] {
+        release(
+            options,
+            2,
+            "the solution of:\n  labraft/src/raft\nIf they should have it, add --add-solutions",
+        );
+    }
+    assert!(kit.join("labraft/src/raft.rs").is_file());
+    release(&["--update", "--add-solutions"], 0, "belongs to the course \"CS 1\"");
     start_at(staffs.path(), "2");
     release(&["--update"], 2, "finished code that the new kit lacks");
     assert!(kit.join("labraft/src/raft/mod.rs").is_file());
@@ -291,7 +292,7 @@ fn answers_stop_a_release_even_if_they_are_committed() {
 
     // Asking for one answer does not ask for the others.
     fs::remove_dir_all(staffs.join("tools/labraft-solved")).expect("it can be removed");
-    for (lab, option) in [("3", "--with-reference-raft"), ("2", "--as-it-is")] {
+    for (lab, option) in [("3", "--start-at=3"), ("2", "--as-it-is")] {
         start_at(staffs, lab);
         expect(staffs, &[&release[..], &[option]].concat(), 2, "  labraft/src/raft_mine.rs\n    line ");
     }
