@@ -179,6 +179,10 @@ fn results_without_hashes_keep_their_late_days_and_get_a_notice() {
 fn results_with_an_assignment_are_collected_without_a_notice() {
     let folder = tempfile::tempdir().expect("a temporary folder can be created");
     copy_folder(&workspace().join("staff/released/grades-assignment"), folder.path());
+    // A folder that others can open gets a note.
+    #[cfg(unix)]
+    fs::set_permissions(folder.path(), std::os::unix::fs::PermissionsExt::from_mode(0o700))
+        .expect("it is ours");
     let (out, file) = (path(folder.path()), folder.path().join("class.json"));
     let (before, collected) = (json(&file), lab(&["collect", out]));
     assert!(code(&collected) == 0 && collected.stderr.is_empty(), "{collected:?}");
@@ -249,6 +253,23 @@ fn decisions_with_their_versions_are_kept() {
     assert_eq!(said(&["export", "csv", out]), grades);
     said(&["collect", out]);
     assert_eq!(said(&["export", "csv", out]), grades);
+    assert!(!listing(folder.path()).iter().any(|name| name.ends_with(".bak")));
+}
+
+/// The folder is from commit c09d42f7, whose kit failed for Cat's index of -1.
+#[test]
+fn a_recorded_kit_error_leaves_out_one_student_until_it_is_settled() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    copy_folder(&workspace().join("staff/released/grades-kit-error"), folder.path());
+    let out = path(folder.path());
+    let others = "name,status,points,max_points,2a,2b,note\n\
+                  ann,graded,3,3,1,2,10 % off (days late: 1)\n\
+                  bob,graded,3,3,0,2,1 safety; adjusted by +1 (Appeal)\n";
+    let last_row = || said(&["export", "csv", out]).strip_prefix(others).expect("the others stay").to_owned();
+    assert!(last_row().starts_with("cat,kit-trouble,,"), "{}", last_row());
+    hand_in(folder.path(), "", &[("appeals.csv", "name,adjustment,reason\nbob,1,Appeal\ncat,0,Index -1\n")]);
+    said(&["collect", out, "--adjustments", path(&folder.path().join("appeals.csv"))]);
+    assert!(last_row().starts_with("cat,graded,1,3,1,0,"), "{}", last_row());
     assert!(!listing(folder.path()).iter().any(|name| name.ends_with(".bak")));
 }
 

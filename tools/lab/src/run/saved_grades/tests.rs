@@ -135,3 +135,15 @@ fn released_grades_open_as_outdated() {
         store(&kit, &[]).unwrap();
     }
 }
+
+#[test]
+fn the_grades_of_c09d42f7_open_as_they_were() {
+    let folder = tempfile::tempdir().unwrap();
+    let kit = Kit::at(folder.path().into(), folder.path().join("target"));
+    let released = include_bytes!("../../../../../staff/released/status-c09d42f7.json");
+    disk::write(&notes::path(kit.target(), GRADES), released).unwrap();
+    let saved = read(&kit).unwrap();
+    let status = |id| saved.status(sample_catalog().test(id).unwrap(), |_| true).unwrap();
+    assert_eq!(status("2a::vote_table").failure().unwrap().rule.as_deref(), Some("ONE_VOTE"));
+    assert_eq!(status("2a::re_election"), Status::Passed { seeds: 20, unconfirmed: None });
+}
