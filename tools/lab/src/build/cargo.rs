@@ -88,7 +88,7 @@ impl Diagnostic {
 pub(super) struct Failed {
     pub(super) error: Error,
     /// The compiler's first error, if it reported one.
-    pub(super) first_error: Option<CompileError>,
+    pub(super) first_error: Option<Box<CompileError>>,
     /// True if leftovers from an earlier build may be the cause.
     is_doubtful: bool,
     pub(super) located_errors: Vec<LocatedError>,
@@ -400,7 +400,7 @@ fn failure(what: &str, first_error: Option<FirstError>, said: &str) -> Failed {
         }
         let is_students = is_students_crate(&package);
         let failed = Failed::from(Error::DoesNotCompile { package, is_students });
-        return Failed { first_error: Some(error), is_doubtful: !is_students, ..failed };
+        return Failed { first_error: Some(error.into()), is_doubtful: !is_students, ..failed };
     }
     if let Some((package, ending)) = compiler_that_ended(said) {
         let text = format!("the compiler {ending} while compiling {package}");

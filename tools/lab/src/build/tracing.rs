@@ -65,7 +65,7 @@ pub(super) fn build<'a>(
         if let (Error::DoesNotCompile { package, .. }, Some(first_error)) = (&error, first_error)
             && let Some((lab, source)) = hinted.iter().zip(sources).find(|(lab, _)| lab.package == *package)
         {
-            compile_error::keep(kit, &FailedBuild { lab: lab.id.clone(), source, error: first_error })?;
+            compile_error::keep(kit, &FailedBuild { lab: lab.id.clone(), source, error: *first_error })?;
         }
         return Err(error);
     };

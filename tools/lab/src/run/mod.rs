@@ -12,6 +12,7 @@ pub(crate) mod installed;
 pub(crate) mod next_step;
 pub(crate) mod notes;
 pub(crate) mod process;
+mod process_output;
 pub mod runner;
 pub(crate) mod saved_grades;
 pub mod scenario;

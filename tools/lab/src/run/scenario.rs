@@ -12,7 +12,7 @@ use labgrading::text::decode;
 use labtrace::{TraceFile, Verdict};
 use serde::Deserialize;
 
-use super::{installed, process};
+use super::{installed, process_output};
 use crate::error::Error;
 use crate::exit::{FAILED, PASSED, UNDECIDED, WRONG_USAGE};
 use crate::kit::Kit;
@@ -200,7 +200,7 @@ impl Runner {
         let _ = child.stdin.take().expect("its input is piped").write_all(input.as_bytes());
         let output = child.stdout.take().expect("its output is piped");
         let errors = child.stderr.take().expect("its errors are piped");
-        let errors = threads::spawn(move || process::read_errors(errors))?;
+        let errors = threads::spawn(move || process_output::read_errors(errors))?;
         let (sender, receiver) = mpsc::channel();
         threads::spawn(move || sender.send(read_within(output, OUTPUT_MAX)))?;
 

@@ -1,7 +1,6 @@
 //! Builds and runs submissions, one at a time.
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -17,6 +16,7 @@ use lab::{Error, lint};
 use labgrading::{Catalog, Credit, SeedRange, Test};
 use labworktree::{Overlay, WorkTree};
 
+use super::build_marker::BuildMarker;
 use super::control::{self, Request, Run};
 use super::facts::Protection;
 use super::hidden_seeds::Secret;
@@ -467,22 +467,6 @@ impl<'a> Grader<'a> {
     }
 }
 
-/// A file that records that the kit builds inside the sandbox, so that later runs need not try again.
-struct BuildMarker {
-    file: PathBuf,
-    what: String,
-}
-
-impl BuildMarker {
-    fn is_set(&self) -> bool {
-        fs::read_to_string(&self.file).is_ok_and(|noted| noted == self.what)
-    }
-
-    fn set(&self) -> Result<(), Error> {
-        disk::write(&self.file, &self.what)
-    }
-}
-
 /// Grades as many labs as can be built: after each failed build, the highest lab is dropped.
 fn as_far_as_built(
     mut tests: Vec<&Test>,
@@ -561,14 +545,5 @@ mod tests {
             }
         };
         assert_eq!(["2", "3", "4", "5"].map(not_built), ["all", "3", "4", "none"]);
-    }
-
-    #[test]
-    fn a_sandbox_is_used_only_after_the_kit_has_been_built_in_it() {
-        let folder = tempfile::tempdir().unwrap();
-        let marker = |what: &str| BuildMarker { file: folder.path().join("marker"), what: what.into() };
-        assert!(!marker("kit").is_set());
-        marker("kit").set().unwrap();
-        assert!(marker("kit").is_set() && !marker("another kit").is_set());
     }
 }

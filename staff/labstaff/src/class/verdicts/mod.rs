@@ -4,6 +4,7 @@
 //! `unscored.rs`.
 
 pub(crate) mod build_doubt;
+mod build_marker;
 pub(crate) mod control;
 pub(crate) mod facts;
 pub(crate) mod grader;
