@@ -8,7 +8,6 @@ mod source;
 fn main() {
     source::note_lab();
     source::note_tracing();
-    source::note_used("has_read_index", "read_index");
     // The checkpoints of earlier tasks run without a guard.
     source::note_written("has_guard", "admits");
 }

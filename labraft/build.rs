@@ -8,6 +8,4 @@ mod source;
 fn main() {
     source::note_lab();
     source::note_tracing();
-    source::note_implemented("has_read_index", "read_index");
-    source::note_implemented("has_membership", "make_reconfigurable");
 }

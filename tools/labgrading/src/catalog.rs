@@ -220,7 +220,10 @@ impl Catalog {
 
     /// The tests of a stage.
     pub fn tests_of<'a>(&'a self, stage: &'a str) -> impl Iterator<Item = &'a Test> {
-        self.tests.iter().filter(move |test| test.stage() == stage)
+        // Each screen of `watch` asks this hundreds of times, and splitting every ID is slow without optimization.
+        let is_of_stage =
+            move |id: &str| matches!(id.as_bytes().get(stage.len()), Some(b':')) && id.starts_with(stage);
+        self.tests.iter().filter(move |test| is_of_stage(&test.id))
     }
 
     /// The tests selected by `names` (stages or test ids), in catalogue order and without duplicates. If `names` is

@@ -22,13 +22,26 @@ pub fn find_todos(code: &str) -> Vec<(usize, Option<&str>)> {
     todos.collect()
 }
 
+/// The functions in `code` that contain a `todo!` whose message starts with `prefix`.
+pub(crate) fn stubs<'a>(code: &'a str, prefix: &str) -> Vec<&'a str> {
+    let tokens = tokens(code);
+    let opening = format!("\"{prefix}");
+    let mut functions = Vec::new();
+    for index in positions(&tokens, &["todo", "!"]) {
+        if tokens.get(index + 3).is_some_and(|message| message.text.starts_with(&opening)) {
+            functions.extend(positions(&tokens[..index], &["fn"]).last().map(|start| tokens[start + 1].text));
+        }
+    }
+    functions
+}
+
 /// True if `code` defines or calls `function`.
 pub(super) fn uses(code: &str, function: &str) -> bool {
     positions(&tokens(code), &[function, "("]).next().is_some()
 }
 
 /// True if `code` defines `method` in the implementation of a trait. The trait may be imported under any name.
-pub(super) fn implements(code: &str, method: &str) -> bool {
+pub(crate) fn implements(code: &str, method: &str) -> bool {
     let tokens = tokens(code);
     positions(&tokens, &["impl"]).any(|index| {
         let item = &tokens[index..];

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::Deserialize;
 
 use super::lab::lab_of;
+use crate::source::{FLAGS, scan};
 
 /// One stage of a lab.
 #[derive(Clone, Debug)]
@@ -36,6 +37,23 @@ impl Stage {
     /// The number of the stage's lab, such as `2`.
     pub fn lab(&self) -> &str {
         lab_of(&self.id)
+    }
+
+    /// True if the student's `files` define a function or a flag that this stage requires, and no earlier one does. `None`
+    /// if there is no such requirement. `contract` is the lab's `lib.rs`, where those functions have a `todo!` by default.
+    pub fn is_defined_in(&self, files: &[&str], contract: &str) -> Option<bool> {
+        let name = self.id.to_uppercase();
+        let mut found = Vec::new();
+        for function in scan::stubs(contract, &name) {
+            found.push(files.iter().any(|code| scan::implements(code, function)));
+        }
+        for (flag, is_in) in FLAGS {
+            if self.requires.iter().any(|required| required.flag == flag && required.todo.starts_with(&name))
+            {
+                found.push(files.iter().any(|code| is_in(code)));
+            }
+        }
+        found.into_iter().max()
     }
 }
 
