@@ -119,14 +119,14 @@ fn after_an_edit_the_status_screen_and_the_hints_follow_the_last_test_shown() {
     // These grades are of other files, so they do not say where the learner is.
     let status = run(&[]);
     assert!(
-        status.contains("Run `cargo lab watch` or `cargo lab test`") && !status.contains("Next:"),
+        status.contains("have changed: 2A.\n      cargo lab test 2a\n") && !status.contains("Next:"),
         "{status}"
     );
     fs::write(target.path().join("lab/focus.json"), r#""2b::old_append_after_newer""#)
         .expect("it can be written");
     let status = run(&[]);
     assert!(status.contains("\nNext: 2b::old_append_after_newer, task 4 "), "{status}");
-    assert!(status.contains("Outdated: your code has changed"), "{status}");
+    assert!(status.contains("Outdated, because your files"), "{status}");
     assert_snapshot!(run(&["hint"]) + &run(&["hint", "2b::refused_votes_keep_timer"]));
     assert!(run(&["hint", "2b::task_4"]).starts_with("Hints for task 4 of 2B, 1 of 4\n"));
 }

@@ -9,7 +9,7 @@ use std::process::ExitCode;
 use clap::Parser;
 use lab::commands::{self, QuizArguments};
 use lab::exit::{FAILED, PASSED};
-use lab::kit::{Code, Kit};
+use lab::kit::{Code, Kit, busy};
 use lab::terminal::progress::Progress;
 use lab::terminal::{interrupt, put, read_line, say, width};
 use lab::{Error, students};
@@ -32,6 +32,7 @@ fn main() -> ExitCode {
 fn run(arguments: &QuizArguments) -> Result<u8, Error> {
     commands::watch_for_interrupts()?;
     let (catalog, kit) = (students::catalog()?, Kit::find()?);
+    let _busy = busy::announce(&kit);
     let stages = labquiz::stages(catalog, arguments.stage.as_deref())?;
     // Four digits are easy to note down.
     #[expect(clippy::disallowed_types, reason = "this never runs in a simulation")]

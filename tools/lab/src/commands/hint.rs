@@ -10,8 +10,7 @@ use crate::kit::prerequisites::includes;
 use crate::kit::{Code, Kit, answers, chapters, hints};
 use crate::run::compile_error;
 use crate::run::next_step::{
-    Position, RUN_THE_TESTS, Work, choose, failure, is_general, responsible_task, starts_task, task_of,
-    teaches,
+    Position, Work, choose, failure, is_general, responsible_task, starts_task, task_of, teaches,
 };
 use crate::run::notes::{read_note, write_note};
 use crate::run::saved_grades::SavedFailure;
@@ -58,28 +57,39 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, name: Option<&str>) -> Result<()
         Some(Request::Obstacle(test)) => up_to_lab(test.lab()).iter().any(|needed| needed.id == lab),
         request => request.is_none(),
     };
-    match (compile_error::current(kit)?.filter(|build| is_in_the_way(&build.lab)), request) {
-        (Some(build), _) => put(fitted(&build.error.hint(), terminal::width())),
-        (None, Some(request)) => {
-            if let Request::Obstacle(test) | Request::Test(test) = request
-                && !work.is_graded(test)
-                && (failure(&work.latest, test).is_some()
-                    || (name.is_none() && work.place().is_some_and(|place| place.is_outdated)))
-            {
-                put("This result may be outdated: it is not from your current code.\n");
-            }
-            put(next(catalog, kit, &work.latest, request, Interface::Command)?);
-        }
-        (None, None) if matches!(work.position(), Position::Finished) => {
-            let none = "No test is known to fail on your current code, so there are no more hints.\n";
-            put(work.failures_off_route("hint").unwrap_or(none.into()));
-        }
-        (None, None) => put(fitted(
-            &format!("{RUN_THE_TESTS}\nOr name a task: cargo lab hint 2b::task_3\n"),
-            terminal::width(),
-        )),
+    if let Some(build) = compile_error::current(kit)?.filter(|build| is_in_the_way(&build.lab)) {
+        put(fitted(&build.error.hint(), terminal::width()));
+        return Ok(());
+    }
+    put(fitted(&preface(&work, request, name.is_some()), terminal::width()));
+    if let Some(request) = request {
+        put(next(catalog, kit, &work.latest, request, Interface::Command)?);
     }
     Ok(())
+}
+
+/// What is in doubt about the results. Without a request, that is all there is to say.
+pub(super) fn preface(work: &Work<'_>, request: Option<Request<'_>>, is_named: bool) -> String {
+    let reminder = work.reminder("");
+    let Some(request) = request else {
+        let known = work.failing() + &reminder;
+        let outdated = work.outdated("");
+        if !matches!(work.position(), Position::Finished) {
+            return known + &work.ungraded("") + "Or name a task: cargo lab hint 2b::task_3\n";
+        }
+        if known.is_empty() && outdated.is_empty() {
+            return "No test is known to fail on your current code, so there are no more hints.\n".into();
+        }
+        return known + &outdated;
+    };
+    if let Request::Obstacle(test) | Request::Test(test) = request
+        && !work.is_graded(test)
+        && (failure(&work.latest, test).is_some()
+            || (!is_named && work.place().is_some_and(|place| place.is_outdated)))
+    {
+        return reminder + &work.outdated("") + "The result below is not from your current code.\n";
+    }
+    reminder
 }
 
 /// What the command is asked about. `None` if it has no `name`, and no test is known to be next.

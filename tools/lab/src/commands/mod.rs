@@ -34,7 +34,7 @@ use labgrading::{Catalog, Test};
 use crate::build;
 use crate::error::Error;
 use crate::exit::{KIT_FAILED, PASSED};
-use crate::kit::{Code, Kit, pristine};
+use crate::kit::{Code, Kit, busy, pristine};
 use crate::os::process_group;
 use crate::run::process;
 use crate::terminal::{self, interrupt};
@@ -89,6 +89,9 @@ pub fn dispatch(catalog: &Catalog, command: Option<&Command>) -> Result<u8, Erro
         pristine::remove_old_folders(kit)?;
         return status(catalog, kit, &[Code::STUDENT]);
     };
+    // These stay open while the learner does something else.
+    let is_lasting = matches!(command, Command::Watch { .. } | Command::Play(_) | Command::Book { .. });
+    let _busy = if is_lasting { None } else { busy::announce(kit) };
     let build = |kit: &Kit, test: &Test| build::stages(catalog, kit, &[test], Code::STUDENT, None);
     match command {
         Command::Test(arguments) => {

@@ -14,7 +14,7 @@ use super::select_run::{Kept, RecordedRun, find_test, last_failure, or_students,
 use crate::build::scenario::Subject;
 use crate::build::{self, Binaries, on_demand};
 use crate::error::Error;
-use crate::kit::{Code, Kit};
+use crate::kit::{Code, Kit, busy};
 use crate::run::scenario::Runner;
 use crate::run::traces::{PackedTrace, file_name};
 use crate::{os, students};
@@ -127,6 +127,7 @@ pub fn play(
     runner: Option<Runner>,
     sources: &[PathBuf],
 ) -> Result<u8, Error> {
+    let busy = busy::announce(kit);
     let run = match (arguments.kind()?, &arguments.run) {
         (_, Some(file)) if arguments.check || arguments.retest => {
             return or_students(kit, runner, Subject::of_file(Path::new(file)))?.check(
@@ -154,6 +155,7 @@ pub fn play(
     if let Some(Runner { program, options, .. }) = &runner {
         server.arg("--runner").arg(program).args(["--options", options]);
     }
+    drop(busy);
     os::exec(server.args(sources))
 }
 

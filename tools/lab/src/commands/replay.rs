@@ -43,11 +43,11 @@ pub fn replay(
     verdict_on(&run)
 }
 
-/// The test that `hint` is about, or else one that fails in an optional stage.
+/// The test that `hint` is about, or else one that fails in a stage that is set aside.
 pub(super) fn current_failure<'a>(work: &Work<'a>) -> Result<&'a Test, Error> {
     let test = match work.place() {
         Some(place) => Some(place.test).filter(|test| work.latest.failure(&test.id).is_some()),
-        None => work.all_failures().first().copied(),
+        None => work.other_failures(None).first().copied(),
     };
     test.ok_or_else(|| {
         Error::Usage(

@@ -12,7 +12,7 @@ use super::select_run::or_students;
 use crate::build::scenario::Subject;
 use crate::error::Error;
 use crate::exit::{FAILED, PASSED, UNDECIDED, WRONG_USAGE};
-use crate::kit::Kit;
+use crate::kit::{Kit, busy};
 use crate::os::output::Output;
 use crate::run::scenario::{POLL_INTERVAL, Runner, SEARCH_STAGES};
 use crate::terminal::progress::Progress;
@@ -77,6 +77,7 @@ pub fn search(kit: &Kit, arguments: &SearchArguments, runner: Option<Runner>) ->
     if arguments.subject() == Subject::Sharded && *servers != 3 {
         return Err(Error::Usage("each group of lab 4 has three servers; omit --servers".into()));
     }
+    let _busy = busy::announce(kit);
     let runner = or_students(kit, runner, arguments.subject())?;
     let mut command = runner.command("search");
     command.args(stage.as_deref().map(str::to_lowercase));

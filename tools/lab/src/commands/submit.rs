@@ -81,7 +81,8 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
     let work = Work::read(catalog, kit, &[Code::STUDENT])
         .unwrap_or_else(|_| Work::new(catalog, Version::default(), SavedGrades::default()));
     let file = |source: &SourceFile| File::of(&source.path, source.text.as_bytes());
-    let counting = catalog.stages.iter().filter(|stage| work.latest.counts(stage));
+    let scores = work.scores();
+    let counting = catalog.stages.iter().filter(|stage| scores.counts(stage));
     let manifest = Manifest {
         schema: "raftlab/submission/1",
         kit_version: env!("CARGO_PKG_VERSION"),
@@ -294,7 +295,7 @@ fn score(catalog: &Catalog, manifest: &Manifest, work: &Work<'_>) -> String {
             }
             Origin::Answer => "From the answer",
             Origin::Kit => "Included in the kit",
-            Origin::Outdated => "Outdated, because your files or the tests have changed",
+            Origin::Outdated => continue,
             _ if work.current.of_stage(&stage.id).next().is_some() => "Only partly run",
             _ => "Not tested yet",
         };
@@ -325,5 +326,5 @@ fn score(catalog: &Catalog, manifest: &Manifest, work: &Work<'_>) -> String {
     if !to_run.is_empty() {
         text += &format!("To see their points: cargo lab test {}\n", to_run.join(" "));
     }
-    text
+    text + &work.outdated("") + &work.reminder("")
 }

@@ -11,8 +11,7 @@ use super::parse::{parse_count, parse_seed};
 use crate::build::Binaries;
 use crate::error::Error;
 use crate::exit::{FAILED, PASSED};
-use crate::kit::choice::Choice;
-use crate::kit::{Code, Kit, ungraded};
+use crate::kit::{Code, Kit, busy, ungraded};
 use crate::run::grade::{Grade, Grades, is_reportable};
 use crate::run::next_step::{Version, Work, choose, write_shown};
 use crate::run::runner;
@@ -62,7 +61,7 @@ pub fn test(
     let seeds = match (arguments.seed, arguments.seeds) {
         (Some(seed), _) => Seeds::Named(SeedRange::only(seed)),
         (None, Some(last)) => Seeds::Named(SeedRange { first: 1, last }),
-        (None, None) => Seeds::WithRegressions,
+        (None, None) => Seeds::WithKept,
     };
     let format = match (arguments.json, arguments.all_reports) {
         (true, _) => Format::Json,
@@ -78,7 +77,7 @@ pub(super) enum Seeds {
     Named(SeedRange),
     /// The default ones alone, so that the score does not depend on what ran before.
     Default,
-    WithRegressions,
+    WithKept,
 }
 
 /// How grades are printed.
@@ -107,6 +106,7 @@ pub(super) fn grade_and_save(
     format: Format,
     max_parallel: Option<NonZero<usize>>,
 ) -> Result<u8, Error> {
+    let _busy = busy::announce(kit);
     let binaries = build::working_stages(catalog, kit, tests, code).inspect_err(|_| ungraded::warn(kit))?;
     let at_start = match code.is_students() {
         true => Work::read(catalog, kit, &[code])?,
@@ -115,7 +115,7 @@ pub(super) fn grade_and_save(
     let seeds = |test: &Test| match seeds {
         Seeds::Named(range) => vec![range],
         Seeds::Default => vec![test.default_seeds()],
-        Seeds::WithRegressions => at_start.seeds(test),
+        Seeds::WithKept => at_start.saved.seeds(test),
     };
     let start = Instant::now();
     if format == Format::Libtest {
@@ -199,8 +199,12 @@ pub(super) fn after_run<'a>(
     }
     let required = catalog.select(&[]).unwrap_or_default();
     let is_named = !required.iter().map(|test| &test.id).eq(tests.iter().map(|test| &test.id));
-    if is_named && let Some(open) = tests.iter().find(|test| work.current.is_open(&test.id)) {
-        work.chosen = Choice::of_stage(open.stage());
+    // The command that renews outdated results also names the stages that are set aside.
+    let is_one_stage = tests.iter().all(|test| test.stage() == tests[0].stage());
+    let is_meant = |test: &Test| is_one_stage || !work.chosen.is_set_aside(test.stage());
+    if is_named && let Some(open) = tests.iter().find(|test| work.current.is_open(&test.id) && is_meant(test))
+    {
+        work.chosen = work.chosen.with_stage(Some(open.stage()));
     }
     work
 }

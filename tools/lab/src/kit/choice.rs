@@ -1,4 +1,7 @@
-//! The stage or the test that the learner has chosen. Unlike grades, it cannot be worked out again from the files.
+//! The stage or the test that the learner has chosen, and the stages that they have set aside. Unlike grades, these cannot be
+//! worked out again from the files.
+
+use std::collections::BTreeSet;
 
 use labgrading::Test;
 use serde::{Deserialize, Serialize};
@@ -11,23 +14,39 @@ use crate::os::disk;
 /// Where the choice is stored. It is outside the target folder, so `cargo clean` keeps it.
 pub(crate) const FILE: &str = ".raftlab/choice.json";
 
-/// Each part holds until it passes. The default is to follow the required stages.
+/// A chosen stage or test holds until it passes. The default is to follow the course.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Choice {
     pub(crate) stage: Option<String>,
     /// A test of that stage, or of one that it builds on.
     pub(crate) test: Option<String>,
+    /// The optional stages that are begun, but stay off the route until they are chosen again.
+    #[serde(default)]
+    pub(crate) set_aside: BTreeSet<String>,
 }
 
 impl Choice {
-    pub(crate) fn of_stage(id: &str) -> Choice {
-        Choice { stage: Some(id.into()), test: None }
+    /// The choice of another stage, or of none.
+    pub(crate) fn with_stage(&self, stage: Option<&str>) -> Choice {
+        let mut set_aside = self.set_aside.clone();
+        set_aside.retain(|aside| stage.is_none_or(|stage| !includes(stage, aside)));
+        Choice { stage: stage.map(String::from), test: None, set_aside }
     }
 
     /// The choice of `test`. The chosen stage stays if it builds on that test's.
     pub(crate) fn with_test(&self, test: &Test) -> Choice {
         let stage = self.stage.as_deref().filter(|stage| includes(stage, test.stage()));
-        Choice { stage: Some(stage.unwrap_or(test.stage()).into()), test: Some(test.id.clone()) }
+        Choice { test: Some(test.id.clone()), ..self.with_stage(Some(stage.unwrap_or(test.stage()))) }
+    }
+
+    /// True if this stage is set aside, or one that it builds on.
+    pub(crate) fn is_set_aside(&self, stage: &str) -> bool {
+        self.set_aside.iter().any(|aside| includes(stage, aside))
+    }
+
+    #[cfg(test)]
+    pub(crate) fn of_stage(id: &str) -> Choice {
+        Choice::default().with_stage(Some(id))
     }
 
     pub(crate) fn read(kit: &Kit) -> Result<Choice, Error> {

@@ -3,6 +3,7 @@
 pub mod answers;
 pub(crate) mod applied;
 pub(crate) mod backups;
+pub mod busy;
 pub(crate) mod chapters;
 pub(crate) mod checksums;
 pub(crate) mod choice;

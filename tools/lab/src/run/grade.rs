@@ -137,6 +137,11 @@ impl Grade {
         self.run.seeds.last().filter(|run| run.outcome != Outcome::Passed).map(|run| run.seed)
     }
 
+    /// True if every seed has passed, but a median over them has not.
+    pub(crate) fn has_failed_median(&self) -> bool {
+        self.class() == Some(Class::Performance) && self.failed_seed().is_none()
+    }
+
     /// The seed that failed or ended the process, or the slow one that the report on a median shows.
     pub(crate) fn seed_to_replay(&self) -> Option<u64> {
         self.class()?;

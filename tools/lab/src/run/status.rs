@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use labgrading::{Catalog, Class, Stage, Test};
+use serde::{Deserialize, Serialize};
 
 use crate::kit::todos::Todo;
 use crate::run::saved_grades::SavedFailure;
@@ -11,13 +12,12 @@ use crate::run::saved_grades::SavedFailure;
 pub(crate) enum Status {
     /// With the newest failure of these files.
     Failed(Box<SavedFailure>),
-    /// No seed has failed, but some of the default seeds or of the regressions have not run.
+    /// No seed has failed, but some of the default seeds or of the kept ones have not run.
     PartlyRun,
     Passed {
-        /// The number of seeds in the longest run.
+        /// The number of seeds that have passed.
         seeds: u64,
-        /// A regression that passes, perhaps only because an edit has shifted its run.
-        unconfirmed: Option<Regression>,
+        unconfirmed: Option<Unconfirmed>,
     },
     /// An applied answer is known to pass the test. It has not run, and gives no points.
     Assumed,
@@ -25,17 +25,12 @@ pub(crate) enum Status {
     Outdated(Box<Status>),
 }
 
-/// A seed beyond the default ones that has failed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Regression {
+/// A failure that a long run has found. Its seed may pass only because an edit has shifted its run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Unconfirmed {
     pub(crate) seed: u64,
-    /// The number of seeds with which to look for the failure again.
+    /// The number of seeds that one version of the code must pass to confirm a fix.
     pub(crate) long_run: u64,
-}
-
-impl Regression {
-    /// The number of seeds needed to expose most rare failures.
-    pub(crate) const LONG_RUN_MIN: u64 = 1000;
 }
 
 impl Status {
@@ -55,6 +50,10 @@ impl Status {
     /// True if the test applies to the servers, and has failed.
     pub(crate) fn is_open(&self) -> bool {
         self.failure().is_some_and(|failure| failure.class != Class::NotJudged)
+    }
+
+    pub(crate) fn is_unconfirmed(&self) -> bool {
+        matches!(self.last(), Status::Passed { unconfirmed: Some(_), .. })
     }
 
     /// True if the test leaves nothing to fix or to run.
@@ -129,11 +128,11 @@ impl Changes {
     pub(crate) fn add(&mut self, test: &Test, old: Option<&Status>, new: &Status, todos: &[Todo]) {
         let was_done = old.is_some_and(Status::is_done);
         let old_failure = old.and_then(Status::failure);
-        if let Status::Passed { unconfirmed: Some(_), .. } = new {
+        if new.is_unconfirmed() {
             // Nothing shows that the failure is fixed.
             return;
         }
-        if new.is_done() && !was_done {
+        if new.is_done() && (!was_done || old.is_some_and(Status::is_unconfirmed)) {
             self.improved.insert(test.stage().into());
             self.green.extend(new.failure().is_none().then(|| test.id.clone()));
         }

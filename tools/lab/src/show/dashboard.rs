@@ -28,6 +28,7 @@ pub(crate) struct Dashboard<'a> {
     pub(crate) screen: &'a WatchScreen<'a>,
     /// What the grader is doing, unless it is idle.
     pub(crate) progress: Option<&'a str>,
+    pub(crate) is_in_long_run: bool,
     /// The pane, without colours, and its first line that is shown.
     pub(crate) text: &'a str,
     pub(crate) scroll: usize,
@@ -103,13 +104,16 @@ impl Dashboard<'_> {
     }
 
     fn status(&self) -> (anstyle::Style, String) {
-        let WatchScreen { body, changes, way_on, .. } = self.screen;
+        let WatchScreen { body, changes, way_on, long_run, .. } = self.screen;
+        let way_on = way_on.map(|way| way.describe("press g"));
+        let long_run = long_run.as_ref().map(|long_run| long_run.line(self.is_in_long_run));
         match self.progress {
             Some(progress) => (DULL, format!("Grading... {progress}")),
             None if matches!(body, WatchBody::Error(_)) => {
                 (BAD, "Your code cannot be run. Fix the first error (Esc shows it), and save.".into())
             }
-            None if way_on.is_some() => (anstyle::Style::new(), way_on.clone().unwrap_or_default()),
+            None if way_on.is_some() => (anstyle::Style::new(), way_on.unwrap_or_default()),
+            None if long_run.is_some() => (DULL, long_run.unwrap_or_default()),
             None if !changes.red.is_empty() => (BAD, format!("Newly red: {}", some(&changes.red, 1))),
             None if !changes.green.is_empty() => (GOOD, format!("Now passing: {}", some(&changes.green, 1))),
             None if changes.further.is_some() => {
@@ -124,6 +128,7 @@ impl Dashboard<'_> {
 pub(crate) fn list_row(test: &Test, saved: &Statuses, has_cursor: bool) -> String {
     let result = match saved.tests.get(&test.id) {
         None | Some(Status::Outdated(_)) => "",
+        Some(Status::Passed { unconfirmed: Some(_), .. }) => "ok?",
         Some(Status::Passed { .. } | Status::Assumed) => "ok",
         Some(Status::PartlyRun) => "part",
         Some(Status::Failed(failure)) => match failure.class {

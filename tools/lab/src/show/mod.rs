@@ -32,4 +32,4 @@ pub(crate) use self::paths::paths;
 pub(crate) use self::runs::replay;
 pub(crate) use self::stages::status;
 pub(crate) use self::trace::{Filter, trace};
-pub(crate) use self::watch::{WatchBody, WatchScreen, watch_warnings, watched};
+pub(crate) use self::watch::{LongRun, WatchBody, WatchScreen, watch_warnings, watched};

@@ -46,7 +46,7 @@ pub(crate) fn status(
         _ => String::new(),
     };
     let below = cut(&fitted(&format!("\n{welcome}{next}"), size.columns), size.rows / 2);
-    let optional = fitted(&optional_line(&optional), size.columns);
+    let optional = fitted(&optional_lines(&optional, size.columns.min(Size::USUAL.columns)), size.columns);
     let room = size.rows.saturating_sub(ROWS_TAKEN + optional.lines().count() + below.lines().count());
 
     let has_failed = |stage: &Stage| {
@@ -85,10 +85,19 @@ fn welcome(catalog: &Catalog, stage: &Stage) -> String {
 }
 
 /// Lists the optional stages that have not been started.
-fn optional_line(stages: &[&Stage]) -> String {
+fn optional_lines(stages: &[&Stage], width: usize) -> String {
     let Some(first) = stages.first() else { return String::new() };
-    let ids = Vec::from_iter(stages.iter().map(|stage| stage.id.to_uppercase()));
-    format!("Optional: {} (to start: cargo lab test {})\n", ids.join(" "), first.id)
+    let names: Vec<String> =
+        stages.iter().map(|stage| format!("{} {}", stage.id.to_uppercase(), stage.title)).collect();
+    // A line breaks only between two stages.
+    let mut lines = vec![format!("Optional (to start one: cargo lab test {}):", first.id)];
+    for (number, name) in names.iter().enumerate() {
+        match lines.last_mut().filter(|line| number > 0 && line.len() + name.len() + 2 <= width) {
+            Some(line) => *line += &format!("  {name}"),
+            None => lines.push(format!("  {name}")),
+        }
+    }
+    lines.join("\n") + "\n"
 }
 
 /// Splits the stages into those nearest to `current`, which get a line each, and the rest, which share one.

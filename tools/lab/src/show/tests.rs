@@ -429,6 +429,7 @@ fn a_watched_stage_never_takes_more_than_the_screen() {
     let text = &crate::terminal::fitted(&piped, WIDTH);
     check("screen-watch-piped", text);
     let dashboard = super::dashboard::Dashboard {
+        is_in_long_run: false,
         catalog: &catalog,
         stage: shown.stage,
         screen: &shown,
@@ -485,8 +486,17 @@ fn the_heading_of_watch_shows_the_task_and_marks_outdated_points() {
     }
     let draw = |screen: &WatchScreen<'_>| {
         let stage = screen.stage;
-        dashboard::Dashboard { catalog, stage, screen, progress: None, text: "", scroll: 0, keys: "" }
-            .draw(Size::USUAL)
+        dashboard::Dashboard {
+            catalog,
+            stage,
+            screen,
+            progress: None,
+            is_in_long_run: false,
+            text: "",
+            scroll: 0,
+            keys: "",
+        }
+        .draw(Size::USUAL)
     };
     let mut screen = WatchScreen { task: catalog.test("2b::backs_up"), ..watch_screen(catalog, &saved) };
     let shown = draw(&screen);
@@ -498,6 +508,8 @@ fn the_heading_of_watch_shows_the_task_and_marks_outdated_points() {
 /// An empty screen of 2B.
 fn watch_screen<'a>(catalog: &'a Catalog, grades: &Statuses) -> WatchScreen<'a> {
     WatchScreen {
+        unconfirmed: None,
+        long_run: None,
         compiler_warning: None,
         offers: Vec::new(),
         stage: catalog.stage("2b").unwrap(),

@@ -4,7 +4,7 @@ use labgrading::{Stage, Test};
 use labtrace::report::Report;
 
 use super::changes;
-use crate::run::next_step::{failure, offer_stages};
+use crate::run::next_step::{WayOn, failure, offer_stages};
 use crate::run::status::{Changes, Statuses};
 use crate::terminal::{BAD, DULL, GOOD, STRONG, clipped, fitted, painted, rendered};
 
@@ -25,10 +25,12 @@ pub(crate) struct WatchScreen<'a> {
     pub(crate) focus: Option<&'a Test>,
     /// The tests that are being graded.
     pub(crate) scope: Vec<&'a Test>,
-    /// One line about the failures in earlier stages.
+    /// One line about the failures in other stages.
     pub(crate) also_failing: Option<String>,
-    /// One line about how to leave the failure for later.
-    pub(crate) way_on: Option<String>,
+    /// One line about the unconfirmed fixes, unless the body names them.
+    pub(crate) unconfirmed: Option<String>,
+    pub(crate) long_run: Option<LongRun>,
+    pub(crate) way_on: Option<WayOn<'a>>,
     pub(crate) grades: Statuses,
     /// The same, with outdated grades for the tests that are about to run.
     pub(crate) expected: Statuses,
@@ -45,6 +47,24 @@ pub(crate) struct WatchScreen<'a> {
     pub(crate) banner: Option<String>,
     pub(crate) body: WatchBody,
     pub(crate) is_outdated: bool,
+}
+
+/// How far the long run has got.
+pub(crate) struct LongRun {
+    /// Its stages, or its test.
+    pub(crate) subject: String,
+    pub(crate) passed: u64,
+    /// The number of seeds that confirm a fix, if that is its purpose.
+    pub(crate) needed: Option<u64>,
+}
+
+impl LongRun {
+    pub(crate) fn line(&self, is_running: bool) -> String {
+        let LongRun { subject, passed, needed } = self;
+        let state = if is_running { "Trying more seeds of" } else { "Stopped trying seeds of" };
+        let needed = needed.map(|needed| format!(" of {needed}")).unwrap_or_default();
+        format!("{state} {subject}: {passed}{needed} have passed.")
+    }
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -97,7 +117,7 @@ impl WatchScreen<'_> {
     fn with_banner(&self, body: &str, width: usize) -> String {
         let banner = if self.is_outdated { Some(OUTDATED) } else { self.banner.as_deref() };
         let warning = self.compiler_warning.as_ref().map(|warning| format!("warning: {warning}"));
-        let lines = [warning.as_deref(), banner].into_iter().flatten();
+        let lines = [warning.as_deref(), self.unconfirmed.as_deref(), banner].into_iter().flatten();
         lines.map(|line| clipped(line, width) + "\n").collect::<String>() + body
     }
 
@@ -129,9 +149,12 @@ pub(crate) fn watched(screen: &WatchScreen<'_>) -> String {
     } else {
         screen.tally()
     };
-    let facts = [screen.also_failing.clone(), screen.way_on.clone(), screen.waiting()];
+    // Without keys, another command makes the choice, which `watch` then follows.
+    let command = |id: &str| format!("cargo lab test {id}");
+    let way_on = screen.way_on.map(|way| way.describe(&command(&way.to.id)));
+    let facts = [screen.also_failing.clone(), way_on, screen.waiting()];
     let facts: String = facts.into_iter().flatten().map(|fact| fact + "\n").collect();
-    let offers = offer_stages(&screen.offers, |id| format!("cargo lab watch {id}"));
+    let offers = offer_stages(&screen.offers, command);
     format!(
         "{heading}\n{facts}{}{}\n{}\n{offers}\nPress q to quit. Saving a file reruns the tests.\n",
         watch_warnings(&screen.warnings),

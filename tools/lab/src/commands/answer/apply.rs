@@ -59,9 +59,10 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, answers: &Answers, scope: &Scope
         }
     }
     let next = scope.next_stage(|lab| apply.is_given(lab));
-    apply.replace(&due, next.map(|stage| Choice::of_stage(&stage.id)).unwrap_or_default())?;
+    apply.replace(&due, Choice::read(kit)?.with_stage(next.map(|stage| stage.id.as_str())))?;
     write_shown(kit, None)?;
     apply.name_other_labs()?;
+    put(Work::read(catalog, kit, &[Code::STUDENT])?.cluster_and_quiz("").replace("      ", "  "));
     put("To go on from here:\n  cargo lab watch\n");
     Ok(())
 }

@@ -16,7 +16,7 @@ use crate::kit::answers::{ARCHIVE, Answer, Answers, Task};
 use crate::kit::identity::{Course, Identity};
 use crate::kit::{Code, Kit};
 use crate::lint::items;
-use crate::run::next_step::{Place, Position, RUN_THE_TESTS, Work, responsible_task};
+use crate::run::next_step::{Place, Position, Work, responsible_task};
 use crate::show;
 use crate::terminal::{self, put};
 
@@ -158,12 +158,13 @@ fn named_task(catalog: &Catalog, name: &str) -> Result<Option<Task>, Error> {
 pub(super) fn current_place<'a>(work: &Work<'a>, is_for_apply: bool) -> Result<Place<'a>, Error> {
     match work.position() {
         Position::At(place) if !(place.is_outdated && is_for_apply) => Ok(place),
-        Position::Finished => Err(Error::Usage(match work.failures_off_route("answer") {
-            Some(failures) => format!("no stage is chosen\n{}", failures.trim_end()),
-            None => "no task is under way\nTo compare a stage with the model solution, name it: cargo lab answer 2b".into(),
-        })),
+        Position::Finished => Err(Error::Usage(format!(
+            "no task is under way\n{}To compare a stage with the model solution, name it: cargo lab answer 2b",
+            work.failing()
+        ))),
         _ => Err(Error::Usage(format!(
-            "cannot tell your task\n{RUN_THE_TESTS}\nOr name the task: cargo lab answer 2b 3"
+            "cannot tell your task\n{}Or name the task: cargo lab answer 2b 3",
+            work.ungraded("")
         ))),
     }
 }
@@ -175,7 +176,10 @@ fn remark_on(
     Place { test, is_outdated, .. }: Place<'_>,
 ) -> Option<String> {
     if is_outdated {
-        return Some(format!("Outdated: this was your task before your last edit. {RUN_THE_TESTS}"));
+        return Some(format!(
+            "Outdated: this was your task before your last edit. Run `cargo lab test {}`.",
+            test.stage()
+        ));
     }
     responsible_task(catalog, &work.current, test).is_none().then(|| {
         format!(

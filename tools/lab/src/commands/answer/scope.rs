@@ -8,7 +8,6 @@ use crate::error::Error;
 use crate::kit::answers::{Answers, Task};
 use crate::kit::prerequisites::builds_on;
 use crate::run::next_step::Work;
-use crate::students::is_optional_lab;
 
 /// The tasks that the model solution has in any lab that is replaced.
 pub(super) struct Scope<'a> {
@@ -55,7 +54,7 @@ impl<'a> Scope<'a> {
         tasks.peek().is_some() && tasks.all(|task| self.has(task))
     }
 
-    /// The stage with which the course goes on. After the required stages, that is the next one of an optional lab.
+    /// The stage with which the course goes on. Within an optional lab, that is its next one.
     pub(super) fn next_stage(&self, is_given: impl Fn(&Lab) -> bool) -> Option<&'a Stage> {
         if !self.has_stage(&self.stage.id) {
             return Some(self.stage);
@@ -65,11 +64,9 @@ impl<'a> Scope<'a> {
         };
         let mut left = self.catalog.stages.iter().filter(is_left);
         let follows = |stage: &&Stage| {
-            let lab = self.catalog.lab(stage.lab()).filter(|lab| is_optional_lab(lab));
-            builds_on(&stage.id, &self.stage.id)
-                && lab.is_some_and(|lab| {
-                    [Some(&*lab.id), lab.builds_on.as_deref()].contains(&Some(self.stage.lab()))
-                })
+            stage.lab() == self.stage.lab()
+                && self.catalog.is_optional_lab(stage.lab())
+                && builds_on(&stage.id, &self.stage.id)
         };
         left.clone().find(|stage| !stage.is_optional).or_else(|| left.find(follows))
     }

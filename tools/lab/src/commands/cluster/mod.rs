@@ -14,7 +14,7 @@ use clap::Args;
 use self::ports::ReservedPorts;
 use crate::build::on_demand;
 use crate::error::Error;
-use crate::kit::{Code, Kit, todos};
+use crate::kit::{Code, Kit, busy, todos};
 use crate::os;
 
 /// The package that contains the binary.
@@ -123,6 +123,12 @@ pub fn become_program(kit: &Kit, program: &Path, command: &str, arguments: &Clus
     let mut words = Command::new(program);
     words.arg(command).args(&arguments.words);
     words.env("LAB_ROOT", kit.root()).env("LAB_FOLDER", kit.target().join("lab"));
+    let _busy = busy::announce(kit);
+    #[cfg(unix)]
+    if let Some(lock) = &_busy {
+        // The cluster inherits the lock. If not, it only shares a core with `watch`.
+        let _ = rustix::io::fcntl_setfd(lock, rustix::io::FdFlags::empty());
+    }
     match os::exec(&mut words) {
         // `build` requires Unix, where `exec` returns only on failure.
         Ok(code) => std::process::exit(code.into()),

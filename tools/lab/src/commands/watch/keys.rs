@@ -4,9 +4,10 @@ use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
 
 /// For each letter that `watch` uses, the letters on the same key of the standard Russian, Ukrainian, Greek, Hebrew and
 /// Arabic layouts. Terminals report only the letter, not the key.
-const SAME_KEY: [(char, &str); 9] = [
+const SAME_KEY: [(char, &str); 10] = [
     ('b', "иβנ"),
     ('d', "вδגي"),
+    ('g', "пγעل"),
     ('h', "рηיا"),
     ('j', "оξחت"),
     ('k', "лκלن"),

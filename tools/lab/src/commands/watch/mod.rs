@@ -2,7 +2,8 @@
 //!
 //! The main loop polls the files (`files.rs`), and takes keys, signals and results from one queue (`events.rs`).
 //! `guide/` decides what to run and what to show, and `scheduler.rs` starts and cancels the rounds of grading
-//! (`round.rs`). `session.rs` handles the keys (`keys.rs`), and `job.rs` runs the commands that they start.
+//! (`round.rs`), and the long runs between them (`long_run.rs`).
+//! `session.rs` handles the keys (`keys.rs`), and `job.rs` runs the commands that they start.
 //! Between events, the loop only checks the files' metadata (`stamps.rs`), and reuses the last frame.
 //! Without a terminal, each result is appended to the output instead.
 
@@ -11,6 +12,7 @@ mod files;
 mod guide;
 mod job;
 mod keys;
+mod long_run;
 mod round;
 mod scheduler;
 mod session;
@@ -29,7 +31,6 @@ use self::session::Session;
 use crate::error::Error;
 use crate::exit::PASSED;
 use crate::kit::Kit;
-use crate::kit::choice::Choice;
 use crate::show::{self, WatchBody};
 use crate::terminal::full_screen::FullScreen;
 use crate::terminal::{self, Size, interrupt, put};
@@ -44,8 +45,8 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[String]) -> Result<u8, 
         scheduler.announce_version(&mut guide);
         match named[..] {
             [] => {}
-            [test] => guide.choose(Choice::default().with_test(test)),
-            [.., last] => guide.choose(Choice::of_stage(last.stage())),
+            [test] => guide.choose(guide.work().chosen.with_stage(None).with_test(test)),
+            [.., last] => guide.choose_stage(last.stage()),
         }
         if !(FullScreen::is_available() && terminal::can_rewrite()) {
             events::forward_quit(queue)?;
@@ -69,6 +70,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[String]) -> Result<u8, 
 fn print_results<'a>(scheduler: &mut Scheduler<'_, 'a>, mut guide: Guide<'a>, events: &Receiver<Event>) {
     let mut warnings = 0;
     let mut body = None;
+    let mut was_in_long_run = false;
     let mut has_news = true;
     while !interrupt::is_quitting() && !terminal::is_output_closed() {
         if scheduler.poll_files(&mut guide) {
@@ -88,6 +90,12 @@ fn print_results<'a>(scheduler: &mut Scheduler<'_, 'a>, mut guide: Guide<'a>, ev
                 put(format_args!("{}\n", show::watched(&screen)));
                 body = now;
             }
+        }
+        let is_in_long_run = scheduler.is_in_long_run();
+        if mem::replace(&mut was_in_long_run, is_in_long_run) != is_in_long_run
+            && let Some(long_run) = guide.screen().long_run
+        {
+            put(format_args!("{}\n", long_run.line(is_in_long_run)));
         }
         let Ok(event) = events.recv_timeout(scheduler.time_to_next_poll()) else { continue };
         has_news = true;
@@ -122,6 +130,7 @@ fn interact<'a>(
                 if *version == session.guide.work().version { "" } else { "(another run is queued) " };
             format!("{queued}{}", screen.status())
         });
+        session.set_in_long_run(scheduler.is_in_long_run());
         screen.draw(session.frame(terminal::size().unwrap_or(Size::USUAL), progress))?;
         let Ok(event) = events.recv_timeout(scheduler.time_to_next_poll()) else { continue };
         has_news = true;

@@ -1,11 +1,13 @@
-//! One round of grading: builds one version of the code, and runs one batch of tests on it.
+//! One round of grading: builds one version of the code, and runs one batch of tests on it, or a long run.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
 
-use labgrading::{Catalog, SeedRange, Test};
+use labgrading::{Catalog, Outcome, SeedRange, Test};
 
 use super::files::Snapshot;
 use super::guide::{TestResult, Update};
+use super::long_run::{Goal, Turns};
 use crate::build::Binaries;
 use crate::error::Error;
 use crate::kit::{Code, Kit, ungraded};
@@ -41,7 +43,7 @@ impl<'a> Round<'a> {
         files: Snapshot,
     ) -> Round<'a> {
         let modules = tests.iter().flat_map(|test| Code::STUDENT.students_modules(test.lab())).collect();
-        let seeds = tests.iter().map(|test| (test.id.as_str(), work.seeds(test))).collect();
+        let seeds = tests.iter().map(|test| (test.id.as_str(), work.saved.seeds(test))).collect();
         Round {
             catalog,
             kit,
@@ -68,6 +70,38 @@ impl<'a> Round<'a> {
             }
             Err(error) => publish(Update::Failed(if errors.is_empty() { error.to_string() } else { errors })),
         }
+    }
+
+    /// Tries new seeds until one fails, or until the goals are reached.
+    ///
+    /// # Errors
+    ///
+    /// If it is cancelled, or if the machine keeps a test from its verdict.
+    pub(super) fn run_long(&self, goals: &[Goal<'_>], publish: &dyn Fn(Update)) -> Result<(), Error> {
+        let built =
+            build::stages(self.catalog, self.kit, &self.tests, Code::STUDENT, Some(&mut String::new()))?;
+        let binaries = built.with_quick_reports();
+        let mut turns = Turns::new(goals);
+        while let Some(turn) = turns.next() {
+            let start = Instant::now();
+            let mut grades = runner::all(&[turn.test], &binaries, |_| turn.seeds, |_| {})?;
+            let grade = &mut grades.0[0];
+            // The median of a turn says nothing about that of the default seeds.
+            if grade.has_failed_median() {
+                grade.run.outcome = Outcome::Passed;
+            }
+            // The long run has no length of its own. A failure that took N seeds to find most likely shows again in 3N.
+            if let Some(seed) = grade.seed_to_replay() {
+                grade.seeds = vec![SeedRange { first: 1, last: seed.saturating_mul(3) }];
+            }
+            let has_failed = grade.class().is_some();
+            publish(self.store(&binaries, &grades)?);
+            if has_failed {
+                break;
+            }
+            turns.record(turn, start.elapsed());
+        }
+        Ok(())
     }
 
     fn warnings(&self) -> Result<Vec<String>, Error> {

@@ -1,19 +1,21 @@
 //! Connects the guide to the files and the tests: announces saves, runs the batches that it asks for, and cancels a
-//! round whose code has changed.
+//! round whose code has changed. A long run gives way to everything else.
 
 use std::panic;
 use std::sync::mpsc::Sender;
 use std::thread::{Scope, ScopedJoinHandle};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use labgrading::Catalog;
+use labgrading::{Catalog, Test};
 
 use super::events::Event;
 use super::files::Poller;
 use super::guide::{Guide, Update};
+use super::long_run::{Goal, TIME_LIMIT};
 use super::round::Round;
+use crate::error::Error;
 use crate::kit::choice::Choice;
-use crate::kit::{Code, Kit};
+use crate::kit::{Code, Kit, busy};
 use crate::run::next_step::{Version, Work, write_shown};
 use crate::run::saved_grades::SavedGrades;
 use crate::terminal::interrupt;
@@ -28,7 +30,14 @@ pub(super) struct Scheduler<'scope, 'a> {
     poller: Poller<'a>,
     /// The version of the current round, until the main loop has received its last event.
     running: Option<Version>,
-    thread: Option<ScopedJoinHandle<'scope, ()>>,
+    /// It returns false if a long run cannot go on.
+    thread: Option<ScopedJoinHandle<'scope, bool>>,
+    /// The long run that the guide asks for.
+    goals: Vec<Goal<'a>>,
+    /// If the current round is a long run, when it began.
+    long_run: Option<Instant>,
+    /// The time that is left for long runs until the next save.
+    time_left: Duration,
     /// The choice in the kit's file, as of the last poll.
     stored: Choice,
     /// The choice and the test that the guide last had.
@@ -50,14 +59,21 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
             poller: Poller::new(kit),
             running: None,
             thread: None,
+            goals: Vec::new(),
+            long_run: None,
+            time_left: TIME_LIMIT,
             stored: Choice::default(),
             published: Default::default(),
         }
     }
 
-    /// The version that is being graded, if any.
+    /// The version that is being graded, if any. A long run does not count.
     pub(super) fn running(&self) -> Option<&Version> {
-        self.running.as_ref()
+        self.running.as_ref().filter(|_| self.long_run.is_none())
+    }
+
+    pub(super) fn is_in_long_run(&self) -> bool {
+        self.long_run.is_some()
     }
 
     pub(super) fn time_to_next_poll(&self) -> Duration {
@@ -70,12 +86,17 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
         if !self.time_to_next_poll().is_zero() {
             return false;
         }
+        self.tend_long_run(guide);
         let before = self.poller.current().clone();
         if !self.poller.poll() && Choice::read(self.kit).ok().is_none_or(|choice| choice == self.stored) {
             return false;
         }
-        if self.running.is_some() && !before.has_same_code(self.poller.current()) {
+        if self.is_in_long_run() || (self.running.is_some() && !before.has_same_code(self.poller.current())) {
             interrupt::cancel();
+        }
+        if before != *self.poller.current() {
+            self.time_left = TIME_LIMIT;
+            self.long_run = self.long_run.map(|_| Instant::now());
         }
         self.announce_version(guide);
         true
@@ -113,39 +134,69 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
         self.published = now;
     }
 
-    /// Starts the guide's next batch, unless a round is running.
+    /// Starts the guide's next batch, unless a round is running. Call it whenever the guide has changed.
     pub(super) fn start_round(&mut self, guide: &mut Guide<'a>) {
-        let tests = if self.running.is_none() { guide.next_batch() } else { Vec::new() };
-        if !tests.is_empty() {
-            interrupt::clear_cancellation();
+        let tests = if self.running().is_none() { guide.next_batch() } else { Vec::new() };
+        self.goals = if self.running().is_none() { guide.long_run() } else { Vec::new() };
+        if self.is_in_long_run() && self.goals.is_empty() {
+            interrupt::cancel();
+        }
+        if self.running.is_none() && !tests.is_empty() {
             let is_in_full = guide.test_to_explain().is_some_and(|test| test.id == tests[0].id);
-            let round = Round::new(
-                self.catalog,
-                self.kit,
-                guide.work(),
-                tests,
-                is_in_full,
-                self.poller.current().clone(),
-            );
-            let reporter = Reporter(self.queue.clone());
-            self.running = Some(guide.work().version.clone());
-            // If the thread is refused, dropping `reporter` ends the round.
-            match threads::spawn_scoped(self.scope, move || round.run(&|update| reporter.publish(update))) {
-                Ok(thread) => self.thread = Some(thread),
-                Err(refused) => self.deliver(guide, Update::Failed(refused.to_string())),
-            }
+            self.spawn(guide, tests, is_in_full, |round, publish| {
+                round.run(publish);
+                true
+            });
+        }
+    }
+
+    /// Starts or stops the long run, as the time and the learner's other commands allow.
+    fn tend_long_run(&mut self, guide: &mut Guide<'a>) {
+        let has_time = self.long_run.map_or(Duration::ZERO, |start| start.elapsed()) < self.time_left;
+        let may_run = !self.goals.is_empty() && has_time && !busy::is_busy(self.kit);
+        if self.is_in_long_run() && !may_run {
+            interrupt::cancel();
+        } else if self.running.is_none() && may_run {
+            let goals = self.goals.clone();
+            let tests = goals.iter().map(|goal| goal.test).collect();
+            self.spawn(guide, tests, false, move |round, publish| {
+                // No grade depends on a long run, so its errors do not take the screen.
+                matches!(round.run_long(&goals, publish), Ok(()) | Err(Error::Interrupted(_)))
+            });
+            self.long_run = self.running.as_ref().map(|_| Instant::now());
+        }
+    }
+
+    fn spawn(
+        &mut self,
+        guide: &mut Guide<'a>,
+        tests: Vec<&'a Test>,
+        is_in_full: bool,
+        run: impl FnOnce(&Round<'a>, &dyn Fn(Update)) -> bool + Send + 'scope,
+    ) {
+        interrupt::clear_cancellation();
+        let files = self.poller.current().clone();
+        let round = Round::new(self.catalog, self.kit, guide.work(), tests, is_in_full, files);
+        let reporter = Reporter(self.queue.clone());
+        self.running = Some(guide.work().version.clone());
+        // If the thread is refused, dropping `reporter` ends the round.
+        match threads::spawn_scoped(self.scope, move || run(&round, &|update| reporter.publish(update))) {
+            Ok(thread) => self.thread = Some(thread),
+            Err(refused) => self.deliver(guide, Update::Failed(refused.to_string())),
         }
     }
 
     /// Handles [`Event::Update`].
     pub(super) fn deliver(&self, guide: &mut Guide<'a>, update: Update) {
-        guide.update(self.running().expect("a round's updates precede its end"), update);
+        guide.update(self.running.as_ref().expect("a round's updates precede its end"), update);
     }
 
     /// Handles [`Event::RoundEnded`].
     pub(super) fn end_round(&mut self) {
         self.join();
         self.running = None;
+        self.goals.clear();
+        self.long_run = None;
     }
 
     /// Cancels the current round, whatever it is compiling, and waits until its processes have been killed.
@@ -157,7 +208,9 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
 
     fn join(&mut self) {
         if let Some(thread) = self.thread.take() {
-            thread.join().unwrap_or_else(|payload| panic::resume_unwind(payload));
+            let can_go_on = thread.join().unwrap_or_else(|payload| panic::resume_unwind(payload));
+            let spent = self.long_run.map_or(Duration::ZERO, |start| start.elapsed());
+            self.time_left = if can_go_on { self.time_left.saturating_sub(spent) } else { Duration::ZERO };
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::mem;
 
 use crossterm::event::KeyCode;
-use labgrading::{Catalog, Test};
+use labgrading::{Catalog, Stage, Test};
 
 use super::guide::Guide;
 use super::job::Job;
@@ -12,7 +12,6 @@ use crate::commands::hint::{self, Interface, Request};
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::kit::chapters::{self, Passage, Purpose};
-use crate::kit::choice::Choice;
 use crate::run::compile_error;
 use crate::run::next_step::{failure, teaches};
 use crate::run::scenario::SEARCH_STAGES;
@@ -58,6 +57,7 @@ pub(super) struct Session<'a> {
     /// After changing it, call [`Session::refresh`].
     pub(super) guide: Guide<'a>,
     screen: WatchScreen<'a>,
+    is_in_long_run: bool,
     pane: Pane<'a>,
     /// The first line of the pane that is shown, and the number that fit.
     scroll: usize,
@@ -81,6 +81,7 @@ impl<'a> Session<'a> {
             kit,
             guide,
             screen,
+            is_in_long_run: false,
             pane: Pane::Main,
             scroll: 0,
             height: 0,
@@ -99,6 +100,12 @@ impl<'a> Session<'a> {
         // The student may be reading these while typing, in an editor that saves automatically.
         if !matches!(self.pane, Pane::Book { .. } | Pane::Task(_) | Pane::List(_)) {
             self.show(Pane::Main);
+        }
+    }
+
+    pub(super) fn set_in_long_run(&mut self, is_in_long_run: bool) {
+        if mem::replace(&mut self.is_in_long_run, is_in_long_run) != is_in_long_run {
+            self.frame = None;
         }
     }
 
@@ -164,7 +171,7 @@ impl<'a> Session<'a> {
             _ => 0,
         };
         match (&self.pane, code) {
-            (&Pane::List(test), KeyCode::Enter) => self.choose(Some(test)),
+            (&Pane::List(test), KeyCode::Enter) => self.choose(test),
             (&Pane::List(test), KeyCode::Left | KeyCode::Right) => {
                 let firsts =
                     self.catalog.stages.iter().filter_map(|stage| self.catalog.tests_of(&stage.id).next());
@@ -177,12 +184,14 @@ impl<'a> Session<'a> {
             }
             _ if lines != 0 => self.scroll = self.scroll.saturating_add_signed(lines),
             (_, KeyCode::Esc | KeyCode::Enter) => self.show(Pane::Main),
-            (_, KeyCode::Char('n')) => self.choose(None),
+            (_, KeyCode::Char('n')) => {
+                self.guide.follow_course();
+                self.refresh();
+                self.show(Pane::Main);
+            }
+            (_, KeyCode::Char('g')) => self.go_to(self.screen.way_on.map(|way| way.to)),
             (Pane::Main, KeyCode::Char(digit @ '1'..='9')) => {
-                if let Some(stage) = self.screen.offers.get(digit as usize - '1' as usize) {
-                    self.guide.choose(Choice::of_stage(&stage.id));
-                    self.refresh();
-                }
+                self.go_to(self.screen.offers.get(digit as usize - '1' as usize).copied());
             }
             (_, KeyCode::Char(key)) => {
                 if let Some(pane) = self.position().and_then(|test| self.pane_for(key, test).transpose()) {
@@ -195,15 +204,23 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Works on this test and grades its stage, or else follows the course again.
-    fn choose(&mut self, test: Option<&'a Test>) {
-        let choice = test.map(|test| self.guide.work().choice().with_test(test));
-        self.guide.choose(choice.unwrap_or_default());
+    fn go_to(&mut self, stage: Option<&Stage>) {
+        let Some(stage) = stage else { return };
+        self.guide.choose_stage(&stage.id);
         self.refresh();
-        let passed = test.filter(|test| self.screen.grades.has_passed(&test.id));
-        self.show(
-            passed.map_or(Pane::Main, |test| Pane::Text(format!("{} passes: {}.", test.id, test.title))),
-        );
+        self.show(Pane::Main);
+    }
+
+    /// Works on this test, and grades its stage.
+    fn choose(&mut self, test: &'a Test) {
+        self.guide.choose(self.guide.work().choice().with_test(test));
+        self.refresh();
+        let has_passed = self.screen.grades.has_passed(&test.id);
+        self.show(if has_passed {
+            Pane::Text(format!("{} passes: {}.", test.id, test.title))
+        } else {
+            Pane::Main
+        });
     }
 
     fn pane_for(&mut self, key: char, test: &'a Test) -> Result<Option<Pane<'a>>, Error> {
@@ -222,7 +239,10 @@ impl<'a> Session<'a> {
             'h' if has_failed => Pane::Text(self.hint(Request::Obstacle(test))?),
             'h' | 't' => Pane::Task(self.hint(Request::Task(self.task_beside(test).unwrap_or(test)))?),
             'b' => Pane::Book { passage: self.passage(test)?, is_new: true },
-            'l' => Pane::List(self.guide.work().earlier_failures(self.screen.stage).first().unwrap_or(&test)),
+            'l' => {
+                let stage = self.screen.focus.map(|_| self.screen.stage);
+                Pane::List(self.guide.work().other_failures(stage).first().unwrap_or(&test))
+            }
             'd' if has_failed => self.start("play", &test.id)?,
             'd' => Pane::Text("There is no failing run to debug.".into()),
             's' if !SEARCH_STAGES.contains(&test.stage()) => Pane::Text(format!(
@@ -287,7 +307,11 @@ impl<'a> Session<'a> {
     fn keys(&self) -> String {
         let can_search = self.position().is_some_and(|test| SEARCH_STAGES.contains(&test.stage()));
         let search = if can_search { "  s search" } else { "" };
-        let course = if self.guide.work().choice() == Choice::default() { "" } else { "  n course" };
+        let course = match self.guide.work().stage_to_set_aside() {
+            Some(_) => "  n set aside",
+            None if self.guide.work().choice().stage.is_some() => "  n course",
+            None => "",
+        };
         format!("h hint  t task  d debug{search}  b book  l list{course}  q quit")
     }
 
@@ -360,6 +384,7 @@ impl<'a> Session<'a> {
             stage,
             screen: &self.screen,
             progress,
+            is_in_long_run: self.is_in_long_run,
             text,
             scroll: self.scroll,
             keys: &keys,
@@ -397,6 +422,7 @@ mod tests {
 
     use super::super::guide::{TestResult, Update};
     use super::*;
+    use crate::kit::choice::Choice;
     use crate::run::next_step::{Version, Work};
     use crate::run::saved_grades::{SavedFailure, SavedGrade, SavedGrades};
     use crate::students::sample_catalog;

@@ -2,14 +2,15 @@
 
 use labgrading::{END_OF_CORE, Stage, Test};
 
-use super::Work;
 use super::ranking::last_working_task;
 use super::version::Git;
+use super::{Position, Work};
 use crate::kit::prerequisites::builds_on;
 use crate::run::scenario::SEARCH_STAGES;
-use crate::run::status::{Regression, Status};
+use crate::run::status::Status;
 
-const MANY_SEEDS: u64 = Regression::LONG_RUN_MIN;
+/// The number of seeds needed to expose most rare failures.
+const MANY_SEEDS: u64 = 1000;
 
 /// Where the course ends for a learner who submits nothing.
 const LAST_PAGE: &str = "To check what you have learned, read handouts/src/done.md\n";
@@ -17,7 +18,11 @@ const LAST_PAGE: &str = "To check what you have learned, read handouts/src/done.
 impl<'a> Work<'a> {
     /// The stages that the added grades have completed. Mending one whose successor is under way is no news.
     pub(crate) fn completed(&self) -> Vec<&'a Stage> {
-        let is_new = |stage: &Stage| self.changes.improved.contains(&stage.id) && self.is_done(&stage.id);
+        let is_new = |stage: &Stage| {
+            self.changes.improved.contains(&stage.id)
+                && self.is_done(&stage.id)
+                && !self.current.of_stage(&stage.id).any(Status::is_unconfirmed)
+        };
         let is_left_behind = |stage: &Stage| {
             let next = self.route().into_iter().find(|later| builds_on(&later.id, &stage.id));
             next.is_some_and(|next| {
@@ -53,37 +58,62 @@ impl<'a> Work<'a> {
         if SEARCH_STAGES.contains(&id.as_str()) && stage.lab() == "2" {
             text += &format!("Watch your cluster in a browser:\n      cargo lab play{suffix}\n");
         }
-        if self
-            .current
-            .of_stage(id)
-            .any(|status| !matches!(status, Status::Passed { seeds: MANY_SEEDS.., .. }))
-        {
-            text += &rare_failures(id, suffix);
-        }
-        if id == END_OF_CORE {
-            text += &cluster_and_quiz(suffix);
+        // The end of the route has the same offer.
+        if !matches!(self.position(), Position::Finished) && !self.catalog.is_optional_lab(stage.lab()) {
+            text += &self.cluster_and_quiz(suffix);
         }
         text
     }
 
+    /// Suggests a long run of the stage that has just been completed. `watch` does that itself.
+    pub(super) fn long_run_advice(&self, suffix: &str) -> String {
+        let is_short = |status: &Status| !matches!(status, Status::Passed { seeds: MANY_SEEDS.., .. });
+        match self.completed().last() {
+            Some(Stage { id, .. }) if self.current.of_stage(id).any(is_short) => {
+                format!("Look for rare failures:\n      cargo lab test {id} --seeds {MANY_SEEDS}{suffix}\n")
+            }
+            _ => String::new(),
+        }
+    }
+
+    /// What the learner can do with a working lab 3. Empty until then.
+    pub(crate) fn cluster_and_quiz(&self, suffix: &str) -> String {
+        if !self.own_stages().any(|stage| stage.id == END_OF_CORE && self.is_done(&stage.id)) {
+            return String::new();
+        }
+        if !cfg!(unix) {
+            return "Take a quiz on your code:\n      cargo lab quiz\n".into();
+        }
+        format!(
+            "Run your store as a real cluster, or take a quiz on your code:\n      \
+             cargo lab cluster{suffix}\n      cargo lab quiz\n"
+        )
+    }
+
     /// Describes the next step when no tests remain. The work is complete only if the current files have passed.
     pub(crate) fn finished(&self, suffix: &str) -> String {
-        let mut left = self.stages_to_regrade();
-        if !left.is_empty() {
-            // `reservations` names the others.
-            left.retain(|stage| !self.is_partly_run(stage));
-            let ids: Vec<&str> = left.iter().map(|stage| stage.id.as_str()).collect();
-            let text = format!(
-                "Some stages have not been graded since your last edit.\nNext: cargo lab test {}{suffix}\n",
-                ids.join(" ")
-            );
-            return if ids.is_empty() { String::new() } else { text };
-        }
         if self.is_course_complete() {
             return self.summary(suffix);
         }
-        let failures = self.failures_off_route("watch").unwrap_or_default();
-        failures + &self.end_of_route(suffix)
+        let mut left = self.stages_to_regrade();
+        if left.is_empty() {
+            return self.end_of_route(suffix) + &self.cluster_and_quiz(suffix) + &self.outdated(suffix);
+        }
+        // `reservations` names the others.
+        left.retain(|stage| !self.is_partly_run(stage));
+        let ids: Vec<&str> = left.iter().map(|stage| stage.id.as_str()).collect();
+        let outdated = self.outdated(suffix);
+        if ids.is_empty() || !outdated.is_empty() {
+            return outdated;
+        }
+        format!("Some stages have not been graded yet.\nNext: cargo lab test {}{suffix}\n", ids.join(" "))
+    }
+
+    /// The stages of the optional labs that have a stage on the route.
+    fn of_optional_labs(&self) -> Vec<&'a Stage> {
+        let mut labs: Vec<&str> = self.route().into_iter().map(Stage::lab).collect();
+        labs.retain(|lab| self.catalog.is_optional_lab(lab));
+        self.own_stages().filter(|stage| labs.contains(&stage.lab())).collect()
     }
 
     /// What follows once the route has passed, and only optional stages are left.
@@ -141,12 +171,7 @@ impl<'a> Work<'a> {
             };
             text += &format!("{start} for submission:\n      cargo lab submit\n");
         }
-        if let Some(Stage { id, .. }) = self.own_stages().last() {
-            text += &rare_failures(id, suffix);
-        }
-        if self.own_stages().any(|stage| stage.id == END_OF_CORE) {
-            text += &cluster_and_quiz(suffix);
-        }
+        text += &self.cluster_and_quiz(suffix);
         text += "Try Paxos, ZAB, caches, overload and locks:\n      cargo lab experiment\n";
         if !self.version.answers.is_empty() {
             text += LAST_PAGE;
@@ -184,17 +209,6 @@ impl<'a> Work<'a> {
             self.catalog.tests.iter().filter(|test| is_meant(test) && self.current.is_judged(&test.id));
         tests.map(|test| test.points).sum()
     }
-}
-
-fn rare_failures(stage: &str, suffix: &str) -> String {
-    format!("Look for rare failures:\n      cargo lab test {stage} --seeds {MANY_SEEDS}{suffix}\n")
-}
-
-fn cluster_and_quiz(suffix: &str) -> String {
-    format!(
-        "Run your store as a real cluster, or take a quiz on your code:\n      \
-         cargo lab cluster{suffix}\n      cargo lab quiz\n"
-    )
 }
 
 /// A table of optional stages, each with the `command` that starts it. Empty if there are none.

@@ -1,6 +1,8 @@
 //! The student's next step: where they are (`position.rs`), the test to look at within a stage (`ranking.rs`), and what to
-//! say about it (`wording.rs`), or about a finished stage and what follows it (`milestones.rs`).
+//! say about it (`wording.rs`), about a finished stage and what follows it (`milestones.rs`), or about results that prove less
+//! than they seem to (`doubts.rs`).
 
+mod doubts;
 mod milestones;
 mod position;
 mod ranking;
@@ -11,7 +13,7 @@ mod wording;
 
 use std::collections::BTreeSet;
 
-use labgrading::{Catalog, SeedRange, Stage, Test};
+use labgrading::{Catalog, Stage, Test};
 
 pub(crate) use self::milestones::offer_stages;
 pub(crate) use self::position::{Place, Position};
@@ -19,9 +21,10 @@ pub(crate) use self::ranking::{
     choose, failure, is_failure, is_general, is_task_started, responsible_task, starts_task, task_of, teaches,
 };
 pub(crate) use self::version::{Git, Version};
-pub(crate) use self::wording::RUN_THE_TESTS;
+pub(crate) use self::wording::WayOn;
 use crate::error::Error;
 use crate::kit::choice::Choice;
+use crate::kit::prerequisites::builds_on;
 use crate::kit::{Code, Kit};
 use crate::run::notes::{read_note, write_note};
 use crate::run::saved_grades::{self, SavedGrade, SavedGrades};
@@ -112,9 +115,9 @@ impl<'a> Work<'a> {
         self.latest.tests.insert(test.id.clone(), status);
     }
 
-    /// The seeds to run if none are named.
-    pub(crate) fn seeds(&self, test: &Test) -> Vec<SeedRange> {
-        self.saved.seeds(test, |grade| self.version.produced(test.lab(), grade))
+    /// What the runs of a test have shown about these files.
+    pub(crate) fn grade(&self, test: &Test) -> Option<&SavedGrade> {
+        self.saved.grade(test, |grade| self.version.produced(test.lab(), grade))
     }
 
     /// Reads the kit. A grade is current if it matches the files of one of `codes`.
@@ -166,10 +169,11 @@ impl<'a> Work<'a> {
 
     /// What is left of the choice: the parts that the catalogue has, and that do not pass yet.
     pub(crate) fn choice(&self) -> Choice {
-        let Choice { stage, test } = self.chosen.clone();
+        let Choice { stage, test, set_aside } = self.chosen.clone();
         Choice {
             stage: stage.filter(|id| !self.is_done(id)),
             test: test.filter(|id| self.catalog.test(id).is_some() && self.current.is_open(id)),
+            set_aside,
         }
     }
 
@@ -196,12 +200,18 @@ impl<'a> Work<'a> {
         self.is_skeleton(lab) || self.version.applied.contains(lab)
     }
 
-    /// The grades to show. Once a stage has a current one that is open, its outdated passes would only mislead.
+    /// The grades to show. A stage's outdated ones would only mislead once it has a current one that is open, or once its
+    /// code is gone.
     pub(crate) fn scores(&self) -> Statuses {
         let mut scores = self.latest.clone();
-        for test in self.catalog.tests.iter().filter(|test| !self.is_graded(test)) {
-            if self.current.of_stage(test.stage()).any(Status::is_open) {
-                scores.tests.remove(&test.id);
+        for stage in &self.catalog.stages {
+            let mut earlier = self.catalog.stages.iter().filter(|other| builds_on(&stage.id, &other.id));
+            let is_far = stage.is_optional || earlier.any(|other| self.has_todo(other));
+            let is_gone = is_far && self.version.begun.get(&stage.id) == Some(&false);
+            if is_gone || self.current.of_stage(&stage.id).any(Status::is_open) {
+                for test in self.catalog.tests_of(&stage.id).filter(|test| !self.is_graded(test)) {
+                    scores.tests.remove(&test.id);
+                }
             }
         }
         scores
@@ -211,12 +221,11 @@ impl<'a> Work<'a> {
         let is_answered =
             self.catalog.tests_of(&stage.id).all(|test| self.version.answered.contains(&test.id));
         let scores = self.scores();
-        let is_old_result = |status: &Status| status.is_outdated() && *status.last() != Status::Assumed;
         if is_answered && self.version.applied.contains(stage.lab()) {
             Origin::Answer
         } else if self.is_given(stage) {
             Origin::Kit
-        } else if scores.of_stage(&stage.id).any(is_old_result) {
+        } else if scores.of_stage(&stage.id).any(Status::is_outdated) {
             Origin::Outdated
         } else if scores.of_stage(&stage.id).any(|status| *status == Status::PartlyRun) {
             Origin::PartlyRun

@@ -85,12 +85,12 @@ impl<'a> Work<'a> {
         self.current.of_stage(&stage.id).next().is_none().then_some(stage)
     }
 
-    fn chosen_stage(&self) -> Option<&'a Stage> {
+    pub(super) fn chosen_stage(&self) -> Option<&'a Stage> {
         self.catalog.stage(&self.choice().stage?)
     }
 
-    /// The stages to pass, in order: the chosen one after its prerequisites. Or else the required ones, and then those of
-    /// an optional lab up to the last that is begun.
+    /// The stages to pass, in order: the chosen one after its prerequisites. Or else the required ones, and then the
+    /// optional ones that are begun and not set aside, with theirs.
     pub(crate) fn route(&self) -> Vec<&'a Stage> {
         if let Some(chosen) = self.chosen_stage() {
             return self
@@ -99,45 +99,44 @@ impl<'a> Work<'a> {
                 .chain([chosen])
                 .collect();
         }
-        let mut route: Vec<&Stage> = self.own_stages().filter(|stage| !stage.is_optional).collect();
-        let stages = self.of_optional_labs();
-        let begun: Vec<&Stage> = stages.iter().copied().filter(|stage| self.is_begun(stage)).collect();
+        let (optional, mut route): (Vec<&Stage>, Vec<&Stage>) =
+            self.own_stages().partition(|stage| stage.is_optional);
+        let mut begun = optional.clone();
+        begun.retain(|stage| self.is_begun(stage) && !self.chosen.is_set_aside(&stage.id));
         route.extend(
-            stages.into_iter().filter(|stage| begun.iter().any(|last| includes(&last.id, &stage.id))),
+            optional.into_iter().filter(|stage| begun.iter().any(|last| includes(&last.id, &stage.id))),
         );
         route
     }
 
-    /// The stages of the optional labs in which a `todo!` is gone. Other edits may only be those of a formatter or of Git.
-    pub(super) fn of_optional_labs(&self) -> Vec<&'a Stage> {
-        let begun = self.version.begun.iter().filter_map(|id| self.catalog.stage(id));
-        let labs: Vec<&str> = begun.map(Stage::lab).filter(|lab| self.catalog.is_optional_lab(lab)).collect();
-        self.own_stages().filter(|stage| labs.contains(&stage.lab())).collect()
-    }
-
-    /// True if one of the stage's `todo!`s is gone. A stage that never had any, like 4F, follows its prerequisites, unless
-    /// all checkpoints of its last task fail.
-    fn is_begun(&self, stage: &Stage) -> bool {
-        if self.version.begun.contains(&stage.id) || self.has_todo(stage) {
-            return self.version.begun.contains(&stage.id);
+    /// True if one of the stage's `todo!`s is gone, or if the files define a function or a flag that it requires. A stage
+    /// without any, like 4F, follows its prerequisites, unless all checkpoints of its last task fail.
+    pub(crate) fn is_begun(&self, stage: &Stage) -> bool {
+        if let Some(&is_begun) = self.version.begun.get(&stage.id) {
+            return is_begun;
         }
-        let mut earlier = self
-            .catalog
-            .stages
-            .iter()
-            .filter(|other| other.lab() == stage.lab() && builds_on(&stage.id, &other.id))
-            .peekable();
-        let is_reached = earlier.peek().is_some()
-            && earlier.all(|other| self.version.begun.contains(&other.id) && !self.has_todo(other));
+        let mut earlier = self.catalog.stages.iter().filter(|other| builds_on(&stage.id, &other.id));
+        let is_reached =
+            earlier.all(|other| self.version.begun.get(&other.id) != Some(&false) && !self.has_todo(other));
+        // A stage that a course has added to a required lab runs only once it has been named.
+        let may_run = self.catalog.is_optional_lab(stage.lab()) || self.latest.counts(stage);
         let last_task = self.catalog.tests_of(&stage.id).filter_map(Test::due_task).max();
         let mut checkpoints = self
             .catalog
             .tests_of(&stage.id)
             .filter(|test| test.is_checkpoint && test.due_task() == last_task);
-        is_reached && checkpoints.any(|test| !self.current.tests.get(&test.id).is_some_and(Status::is_open))
+        is_reached
+            && may_run
+            && checkpoints.any(|test| !self.current.tests.get(&test.id).is_some_and(Status::is_open))
     }
 
-    fn has_todo(&self, stage: &Stage) -> bool {
+    /// The stage that the learner can set aside: the chosen one or else the present one, if it is optional and begun.
+    pub(crate) fn stage_to_set_aside(&self) -> Option<&'a Stage> {
+        let stage = self.chosen_stage().or(self.place().map(|place| place.stage))?;
+        (stage.is_optional && self.is_begun(stage)).then_some(stage)
+    }
+
+    pub(super) fn has_todo(&self, stage: &Stage) -> bool {
         self.version.todos.iter().any(|todo| todo.is_of(stage))
     }
 
@@ -171,29 +170,18 @@ impl<'a> Work<'a> {
             })
     }
 
-    /// The failures that the learner has left behind on the way to `stage`.
-    pub(crate) fn earlier_failures(&self, stage: &Stage) -> Vec<&'a Test> {
+    /// The failures that a screen about `stage` does not show: those on the way to it, and those of the other optional stages
+    /// that are begun. A stage that builds on this one probably fails because of it.
+    pub(crate) fn other_failures(&self, stage: Option<&Stage>) -> Vec<&'a Test> {
         let mut failures = Vec::new();
-        for earlier in self.catalog.stages.iter().take_while(|earlier| earlier.id != stage.id) {
-            if !earlier.is_optional || builds_on(&stage.id, &earlier.id) {
-                let tests = self.catalog.tests_of(&earlier.id);
+        let mut is_earlier = true;
+        for other in &self.catalog.stages {
+            is_earlier &= stage.is_none_or(|stage| stage.id != other.id);
+            let is_needed = stage.is_some_and(|stage| builds_on(&stage.id, &other.id));
+            let is_later = stage.is_some_and(|stage| includes(&other.id, &stage.id));
+            if is_needed || if other.is_optional { !is_later && self.is_begun(other) } else { is_earlier } {
+                let tests = self.catalog.tests_of(&other.id);
                 failures.extend(tests.filter(|test| failure(&self.current, test).is_some()));
-            }
-        }
-        failures
-    }
-
-    /// The failures in all stages, except in those of an optional lab that are not begun.
-    pub(crate) fn all_failures(&self) -> Vec<&'a Test> {
-        let mut failures = Vec::new();
-        for stage in self.own_stages() {
-            if !self.catalog.is_optional_lab(stage.lab())
-                || self.version.skeletons.is_none()
-                || self.is_begun(stage)
-            {
-                failures.extend(
-                    self.catalog.tests_of(&stage.id).filter(|test| failure(&self.current, test).is_some()),
-                );
             }
         }
         failures

@@ -39,6 +39,7 @@ fn version(text: &str) -> Version {
         sources: ["2", "3", "4"].map(|lab| (lab.to_owned(), vec!["now".to_owned()])).into(),
         todos: todos_in(&SourceFile { path: "raft.rs".into(), text: text.into() }),
         skeletons: Some([].into()),
+        begun: sample_catalog().stages.iter().map(|stage| (stage.id.clone(), !stage.is_optional)).collect(),
         ..Version::default()
     }
 }
@@ -91,9 +92,14 @@ fn without_current_grades_only_the_last_shown_test_or_a_skeleton_is_named() {
     let catalog = sample_catalog();
     let grades = [("2a 2b", old(pass())), ("2b::resends", old(fail(Class::Safety)))];
     let mut edited = work(&catalog, TEXT, &grades);
-    assert_eq!(edited.describe(""), format!("{RUN_THE_TESTS}\n"));
+    let outdated =
+        "Outdated, because your files or the tests have changed: 2A, 2B.\n      cargo lab test 2a 2b\n";
+    assert_eq!(edited.describe(""), outdated);
     edited.shown = catalog.test("2b::resends");
-    assert!(edited.describe("").contains("2b::resends, task 5 of handouts/src/2b-log.md\n      Outdated: "));
+    assert_eq!(
+        edited.describe(""),
+        format!("Next: 2b::resends, task 5 of handouts/src/2b-log.md\n{outdated}")
+    );
 
     let skeleton = Version { skeletons: Some(["2".into()].into()), ..version(TEXT) };
     let restored = Work { shown: edited.shown, ..Work::new(&catalog, skeleton, saved(&catalog, &grades)) };
@@ -147,7 +153,7 @@ fn a_failure_that_may_wait_says_how_to_go_on() {
     ] {
         let text = work(&catalog, "", &[("2a 2b 2c", pass()), (id, fail(class))]).describe("");
         assert_eq!(
-            text.starts_with("To leave this for later: cargo lab watch 2d\nNext: 2b::"),
+            text.starts_with("To leave this for later, and go on to 2D: cargo lab watch 2d\nNext: 2b::"),
             may_wait,
             "{text}"
         );
@@ -160,8 +166,9 @@ fn a_choice_that_leads_to_another_stage_says_how_to_go_back() {
     let grades = [("2a 2b", pass()), ("2b::backup 2c", fail(Class::Safety))];
     let text = |stage| choosing(stage, work(&catalog, "", &grades)).describe("");
     assert!(
-        text("2d")
-            .contains("You chose 2D, which needs this stage. To go back: cargo lab watch 2b\nNext: 2c::")
+        text("2d").contains(
+            "You chose 2D, which needs this stage. To go back to 2B: cargo lab watch 2b\nNext: 2c::"
+        )
     );
     assert!(!text("2c").contains("You chose"));
 }
@@ -279,7 +286,7 @@ fn results_from_older_code_complete_nothing() {
     let work_of = |grades: &[_]| work(&catalog, "", grades);
     let outdated = work_of(&[all.clone(), ("2a::re_election", old(pass()))]);
     let text = outdated.describe("");
-    assert!(!text.contains("complete") && text.ends_with("Next: cargo lab test 2a\n"), "{text}");
+    assert!(!text.contains("complete") && text.ends_with(": 2A.\n      cargo lab test 2a\n"), "{text}");
     assert_eq!(outdated.origin(&catalog.stages[0]), Origin::Outdated);
     assert!(work_of(&[all]).describe("").starts_with("Every required stage is complete."));
 }
@@ -340,9 +347,17 @@ fn an_applied_answer_is_done_without_points_for_exactly_its_files() {
     assert_eq!(after(&["2a"], 20, applied).completion(""), "");
 }
 
-/// Lab 4 with these `todo!`s left, after the required stages.
-fn in_lab_4<'a>(catalog: &'a Catalog, begun: &[&str], text: &str, grades: &[(&str, SavedGrade)]) -> Work<'a> {
-    let version = Version { begun: begun.iter().map(|&id| id.into()).collect(), ..version(text) };
+/// The required stages have passed, these optional ones are `begun`, and the `todo!`s of `text` are left.
+fn after_core<'a>(
+    catalog: &'a Catalog,
+    begun: &[&str],
+    text: &str,
+    grades: &[(&str, SavedGrade)],
+) -> Work<'a> {
+    let mut version = version(text);
+    for stage in catalog.stages.iter().filter(|stage| stage.is_optional && stage.id != "4f") {
+        version.begun.insert(stage.id.clone(), begun.contains(&stage.id.as_str()));
+    }
     let grades = [&[("2a 2b 2c 2d 3a 3b", pass())], grades].concat();
     Work::new(catalog, version, saved(catalog, &grades))
 }
@@ -350,7 +365,7 @@ fn in_lab_4<'a>(catalog: &'a Catalog, begun: &[&str], text: &str, grades: &[(&st
 #[test]
 fn the_stages_of_lab_4_that_are_begun_are_on_the_route_and_the_next_is_offered_first() {
     let catalog = sample_catalog();
-    let at = |grades: &[_]| in_lab_4(&catalog, &["4a", "4b"], "todo!(\"4C: all\")", grades);
+    let at = |grades: &[_]| after_core(&catalog, &["4a", "4b"], "todo!(\"4C: all\")", grades);
     assert!(at(&[]).describe("").starts_with("Next: 4A "));
     assert!(next(&at(&[("4a", pass()), ("4b", fail(Class::Safety))])).starts_with("4b::"));
     let text = at(&[("4a 4b", pass()), ("4c", fail(Class::Safety))]).describe("");
@@ -361,7 +376,8 @@ fn the_stages_of_lab_4_that_are_begun_are_on_the_route_and_the_next_is_offered_f
 fn a_stage_without_todos_is_begun_once_its_last_task_is_and_ends_its_lab() {
     let catalog = Catalog::load().unwrap();
     let begun = ["4a", "4b", "4c", "4d", "4e"];
-    let at = |grades: &[_]| in_lab_4(&catalog, &begun, "", &[&[("4a 4b 4c 4d 4e", pass())], grades].concat());
+    let at =
+        |grades: &[_]| after_core(&catalog, &begun, "", &[&[("4a 4b 4c 4d 4e", pass())], grades].concat());
     assert!(at(&[]).describe("").starts_with("Next: 4F "));
     assert!(at(&[("4f", fail(Class::Safety))]).describe("").starts_with("Lab 4 goes on with 4F "));
     assert_eq!(next(&at(&[("4f", pass()), ("4f::locks_move", fail(Class::Safety))])), "4f::locks_move");
@@ -369,12 +385,29 @@ fn a_stage_without_todos_is_begun_once_its_last_task_is_and_ends_its_lab() {
 }
 
 #[test]
-fn a_failure_in_an_optional_stage_that_is_not_chosen_is_named() {
+fn a_begun_stage_follows_the_required_ones_until_it_is_set_aside() {
     let catalog = sample_catalog();
-    let work = in_lab_4(&catalog, &[], "", &[("2e", pass()), ("2e::lets_go", fail(Class::Safety))]);
+    let broken = [("2e 3d 3e", pass()), ("3e::takes_turns", fail(Class::Safety))];
+    let mut work = after_core(&catalog, &["2e", "3d", "3e"], "", &broken);
+    assert_eq!((next(&work), &*work.stage_to_set_aside().unwrap().id), ("3e::takes_turns", "3e"));
+    work.chosen.set_aside.insert("3e".into());
     let text = work.describe("");
-    assert!(
-        text.starts_with("Failing in an optional stage: 2e::lets_go\n      cargo lab watch 2e\n"),
-        "{text}"
+    assert!(text.starts_with("Failing: 3e::takes_turns (set aside)\n      cargo lab hint 3e\n"), "{text}");
+    work.chosen = work.chosen.with_stage(Some("3e")).with_stage(None);
+    assert_eq!(next(&work), "3e::takes_turns");
+
+    let both = [("2e", pass()), ("2e::lets_go 3b", fail(Class::Safety))];
+    let text = after_core(&catalog, &["2e"], "", &both).describe("");
+    assert!(text.starts_with("Also failing: 2e::lets_go\nNext: 3b::"), "{text}");
+}
+
+#[test]
+fn outdated_results_send_nobody_back_and_are_dropped_with_their_code() {
+    let catalog = sample_catalog();
+    let work = after_core(&catalog, &["3d", "3e"], "", &[("2e 3a 3b 3d 3e", old(pass()))]);
+    assert_eq!(
+        work.describe(""),
+        "Outdated, because your files or the tests have changed: 3A, 3B, 3D, 3E.\n      cargo lab test 3a 3b 3d 3e\n"
     );
+    assert_eq!(work.scores().of_stage("2e").count(), 0);
 }

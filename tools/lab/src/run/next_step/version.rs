@@ -1,9 +1,11 @@
 //! One version of the student's code, as far as the next step depends on it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
 use std::process::Command;
 
-use labgrading::{Catalog, Lab};
+use labgrading::text::decode_lossily;
+use labgrading::{Catalog, Lab, Stage};
 
 use crate::error::Error;
 use crate::kit::applied::{self, hashes};
@@ -21,8 +23,9 @@ pub(crate) struct Version {
     pub(crate) tests: String,
     /// The `todo!`s of all stages.
     pub(crate) todos: Vec<Todo>,
-    /// The stages that have fewer of them than their skeletons.
-    pub(crate) begun: BTreeSet<String>,
+    /// Whether a stage has fewer of them than its skeleton, or has a function or a flag that it requires. A stage that
+    /// needs none of these, like 4F, is missing.
+    pub(crate) begun: BTreeMap<String, bool>,
     /// The labs whose code came with the kit, or is replaced, as with `--raft reference`.
     pub(crate) given: BTreeSet<String>,
     /// The labs that are just their skeletons. `None` if the kit has no copy of those, as in the staff's repository.
@@ -75,16 +78,23 @@ impl Version {
             let id = &lab.id;
             let sources = codes.iter().map(|&code| kit.source(code, id)).collect::<Result<_, Error>>()?;
             version.sources.insert(id.clone(), sources);
-            files.insert(id, hashes(&applied::read_lab(kit, lab)?));
+            let contents = applied::read_lab(kit, lab)?;
+            files.insert(id, hashes(&contents));
             let is_replaced = codes.iter().all(|code| code.given_for(lab).is_some());
             if is_replaced || was_shipped_complete(kit, lab, &version.todos) {
                 version.given.insert(id.clone());
-            } else if let Some(released) = &released {
-                let skeletons = applied::skeletons(released, lab);
-                version.begun.extend(begun_stages(catalog, &skeletons, &version.todos));
-                let is_skeleton = files[id] == hashes(&skeletons);
+                continue;
+            }
+            let skeletons = released.as_ref().map(|released| applied::skeletons(released, lab));
+            if let Some(skeletons) = &skeletons {
+                let is_skeleton = files[id] == hashes(skeletons);
                 version.skeletons.get_or_insert_default().extend(is_skeleton.then(|| id.clone()));
             }
+            // A missing contract is the compiler's to report.
+            let contract =
+                fs::read_to_string(kit.root().join(lab.source()).join("lib.rs")).unwrap_or_default();
+            let stages = catalog.stages.iter().filter(|stage| stage.lab() == id);
+            version.begun.extend(begun(stages, &contents, skeletons.as_ref(), &contract));
         }
         for (lab, record) in applied::read(kit)? {
             if record.files.iter().all(|(lab, hashes)| files.get(lab) == Some(hashes)) {
@@ -102,15 +112,32 @@ impl Version {
     }
 }
 
-fn begun_stages(catalog: &Catalog, skeletons: &Files, remaining: &[Todo]) -> Vec<String> {
-    let mut shipped = Vec::new();
-    for (path, content) in skeletons {
-        shipped.extend(todos::todos_in(&SourceFile {
-            path: path.clone(),
-            text: String::from_utf8_lossy(content).into(),
-        }));
+/// Whether a lab's `files` show that each of its stages is begun. Without the `skeletons`, a stage is begun once its last
+/// `todo!` is gone.
+fn begun<'a>(
+    stages: impl Iterator<Item = &'a Stage>,
+    files: &Files,
+    skeletons: Option<&Files>,
+    contract: &str,
+) -> BTreeMap<String, bool> {
+    let shipped: Vec<Todo> = decoded(skeletons.unwrap_or(files)).iter().flat_map(todos::todos_in).collect();
+    let files = decoded(files);
+    let remaining: Vec<Todo> = files.iter().flat_map(todos::todos_in).collect();
+    let texts: Vec<&str> = files.iter().map(|file| file.text.as_str()).collect();
+    let mut begun = BTreeMap::new();
+    for stage in stages {
+        let count = |todos: &[Todo]| todos.iter().filter(|todo| todo.is_of(stage)).count();
+        let has_lost_todo = (count(&shipped) > 0).then(|| count(&remaining) < count(&shipped));
+        if let Some(is_begun) = has_lost_todo.max(stage.is_defined_in(&texts, contract)) {
+            begun.insert(stage.id.clone(), is_begun);
+        }
     }
-    let count = |todos: &[Todo], stage| todos.iter().filter(|todo| todo.is_of(stage)).count();
-    let begun = catalog.stages.iter().filter(|stage| count(remaining, stage) < count(&shipped, stage));
-    begun.map(|stage| stage.id.clone()).collect()
+    begun
+}
+
+fn decoded(files: &Files) -> Vec<SourceFile> {
+    files
+        .iter()
+        .map(|(path, content)| SourceFile { path: path.clone(), text: decode_lossily(content) })
+        .collect()
 }

@@ -3,78 +3,73 @@
 use labgrading::{Stage, Test};
 
 use super::{Place, Position, Work, failure, is_task_started, teaches};
-use crate::run::status::{Regression, Status};
+use crate::kit::prerequisites::builds_on;
 
-/// What to say if the learner's place is unknown.
-pub(crate) const RUN_THE_TESTS: &str =
-    "Your current code has not been graded. Run `cargo lab watch` or `cargo lab test`.";
+/// A stage to which the learner may prefer to go.
+#[derive(Clone, Copy)]
+pub(crate) struct WayOn<'a> {
+    pub(crate) to: &'a Stage,
+    /// The chosen stage, if it has led past a failure in that one.
+    chosen: Option<&'a Stage>,
+}
 
-impl Work<'_> {
+impl WayOn<'_> {
+    /// One line, which ends with `how` to go there.
+    pub(crate) fn describe(&self, how: &str) -> String {
+        let to = self.to.id.to_uppercase();
+        match self.chosen {
+            Some(chosen) => {
+                format!(
+                    "You chose {}, which needs this stage. To go back to {to}: {how}",
+                    chosen.id.to_uppercase()
+                )
+            }
+            None => format!("To leave this for later, and go on to {to}: {how}"),
+        }
+    }
+}
+
+impl<'a> Work<'a> {
     /// Describes the next step. `suffix` is appended to commands, to select code that is not graded by default.
     pub(crate) fn describe(&self, suffix: &str) -> String {
         let step = match self.position() {
             Position::At(place) => self.step(place, suffix),
-            Position::Ungraded(_) if self.current.tests.is_empty() => format!("{RUN_THE_TESTS}\n"),
-            Position::Ungraded(stage) if self.is_partly_run(stage) => String::new(),
-            Position::Ungraded(Stage { id, title, chapter, .. }) => format!(
-                "Next: {} {title}, in {chapter}\n      cargo lab test {id}{suffix}\n",
-                id.to_uppercase()
-            ),
-            Position::Finished => self.finished(suffix) + &self.optional_stages(suffix),
+            Position::Ungraded(stage) => self.first_run(stage, suffix),
+            Position::Finished => self.failing() + &self.finished(suffix) + &self.optional_stages(suffix),
         };
-        self.completion(suffix) + &self.reservations(suffix) + &step
+        self.completion(suffix) + &self.long_run_advice(suffix) + &self.reservations(suffix) + &step
     }
 
-    /// Says which passes prove less than they seem to, and what to run.
-    pub(crate) fn reservations(&self, suffix: &str) -> String {
-        let mut text = String::new();
-        let partly_run: Vec<&str> = self
-            .own_stages()
-            .filter(|stage| self.is_partly_run(stage))
-            .map(|stage| stage.id.as_str())
-            .collect();
-        if !partly_run.is_empty() {
-            text += &format!(
-                "{} passed, but only some seeds have run. Run all of them:\n      cargo lab test {}{suffix}\n",
-                partly_run.join(", ").to_uppercase(),
-                partly_run.join(" ")
-            );
+    /// What to run if only that can tell whether the learner is in `stage`.
+    fn first_run(&self, stage: &Stage, suffix: &str) -> String {
+        let Stage { id, title, chapter, .. } = stage;
+        let failing = self.failing();
+        if self.current.tests.is_empty() || self.outdated_stages().iter().any(|other| other.id == *id) {
+            return failing + &self.ungraded(suffix);
         }
-        for (id, status) in &self.current.tests {
-            if let Status::Passed { unconfirmed: Some(Regression { seed, long_run }), .. } = status {
-                text += &format!(
-                    "{id} failed on seed {seed} before an edit, and now passes it. An edit can move a failure \
-                     to another seed, so look for it again:\n      cargo lab test {id} --seeds {long_run}{suffix}\n"
-                );
-            }
+        let known = failing + &self.outdated(suffix);
+        if self.is_partly_run(stage) {
+            return known;
         }
-        text
+        format!(
+            "{known}Next: {} {title}, in {chapter}\n      cargo lab test {id}{suffix}\n",
+            id.to_uppercase()
+        )
     }
 
-    /// True if only more seeds keep a stage from being done.
-    pub(super) fn is_partly_run(&self, stage: &Stage) -> bool {
-        !self.is_done(&stage.id)
-            && self.catalog.tests_of(&stage.id).all(|test| !self.current.is_open(&test.id))
-    }
-
-    /// If the learner has no place, names the failures in the optional stages that are not chosen.
-    pub(crate) fn failures_off_route(&self, command: &str) -> Option<String> {
-        let failures = self.all_failures();
-        let stage = failures.first()?.stage();
-        let more =
-            if failures.len() > 1 { format!(" and {} more", failures.len() - 1) } else { String::new() };
-        Some(format!(
-            "Failing in an optional stage: {}{more}\n      cargo lab {command} {stage}\n",
-            failures[0].id
-        ))
-    }
-
-    fn step(&self, place: Place<'_>, suffix: &str) -> String {
+    fn step(&self, place: Place<'a>, suffix: &str) -> String {
         let Place { stage, test, .. } = place;
+        let way_on = self.way_on(place).map(|way| way.describe(&format!("cargo lab watch {}", way.to.id)));
+        let asides = [self.also_failing(Some(stage)), way_on];
+        let asides: String = asides.into_iter().flatten().map(|line| line + "\n").collect();
+        if place.is_outdated {
+            return format!("{asides}{}\n{}", heading(place), self.ungraded(suffix));
+        }
         let mut lines = Vec::new();
         if let Some(grade) = failure(&self.current, test)
             && let Some(seed) = grade.seed
         {
+            lines.extend(self.rarity(test));
             lines.extend(grade.is_line().then(|| grade.cause.clone()));
             lines.push(format!("cargo lab replay {} --seed {seed}{suffix}", test.id));
             // Naming a test selects its own hints, which may be about a rule that held.
@@ -84,16 +79,12 @@ impl Work<'_> {
                 "cargo lab hint".into()
             });
         } else {
-            if place.is_outdated {
-                lines.push("Outdated: your code has changed since this test ran.".into());
-            } else if let Some((location, text)) = self.blocking_todo(test) {
+            if let Some((location, text)) = self.blocking_todo(test) {
                 lines.push(format!("{location}: {text}"));
                 lines.extend(self.notes(test));
             }
             lines.push(format!("cargo lab test {}{suffix}", stage.id));
         }
-        let asides = [self.also_failing(stage), self.way_on(place)];
-        let asides: String = asides.into_iter().flatten().map(|line| line + "\n").collect();
         format!("{asides}{}\n      {}\n", heading(place), lines.join("\n      "))
     }
 
@@ -125,25 +116,36 @@ impl Work<'_> {
         text.trim_end().into()
     }
 
-    /// One line about the failures before `stage`, if there are any.
-    pub(crate) fn also_failing(&self, stage: &Stage) -> Option<String> {
-        let failures = self.earlier_failures(stage);
-        let more =
-            if failures.len() > 1 { format!(" and {} more", failures.len() - 1) } else { String::new() };
-        Some(format!("Also failing: {}{more}", failures.first()?.id))
+    /// For a learner without a place: names the failures, and the command that explains the first. Empty if there are none.
+    pub(crate) fn failing(&self) -> String {
+        match (self.also_failing(None), self.other_failures(None).first()) {
+            (Some(line), Some(first)) => format!("{line}\n      cargo lab hint {}\n", first.stage()),
+            _ => String::new(),
+        }
     }
 
-    /// Says how to go on, if the next stage can do without all that fails in this one. If a choice has led past an earlier
-    /// failure to a stage that was not chosen, says how to go back.
-    pub(crate) fn way_on(&self, Place { stage, test, .. }: Place<'_>) -> Option<String> {
-        if let Some(chosen) = self.choice().stage.filter(|chosen| *chosen != stage.id)
-            && let Some(left) = self.earlier_failures(stage).first()
+    /// One line about the failures outside `stage`, if there are any.
+    pub(crate) fn also_failing(&self, stage: Option<&Stage>) -> Option<String> {
+        let failures = self.other_failures(stage);
+        let more =
+            if failures.len() > 1 { format!(" and {} more", failures.len() - 1) } else { String::new() };
+        let label = if stage.is_some() { "Also failing" } else { "Failing" };
+        let first = failures.first()?;
+        let remark = if self.chosen.is_set_aside(first.stage()) { " (set aside)" } else { "" };
+        Some(format!("{label}: {}{remark}{more}", first.id))
+    }
+
+    /// The next stage, if that can do without all that fails in this one. If a choice has led past an earlier failure to a
+    /// stage that was not chosen, the stage of that failure.
+    pub(crate) fn way_on(&self, Place { stage, test, .. }: Place<'a>) -> Option<WayOn<'a>> {
+        let is_earlier = |left: &&Test| {
+            builds_on(&stage.id, left.stage())
+                || self.catalog.stage(left.stage()).is_some_and(|other| !other.is_optional)
+        };
+        if let Some(chosen) = self.chosen_stage().filter(|chosen| chosen.id != stage.id)
+            && let Some(left) = self.other_failures(Some(stage)).into_iter().find(is_earlier)
         {
-            let chosen = chosen.to_uppercase();
-            return Some(format!(
-                "You chose {chosen}, which needs this stage. To go back: cargo lab watch {}",
-                left.stage()
-            ));
+            return Some(WayOn { to: self.catalog.stage(left.stage())?, chosen: Some(chosen) });
         }
         failure(&self.current, test)?;
         let mut checkpoints = self.catalog.tests_of(&stage.id).filter(|test| test.is_checkpoint);
@@ -152,7 +154,7 @@ impl Work<'_> {
         }
         let mut later = self.catalog.stages.iter().skip_while(|other| other.id != stage.id).skip(1);
         let next = later.find(|next| !next.is_optional && !self.latest.is_done(self.catalog, &next.id))?;
-        Some(format!("To leave this for later: cargo lab watch {}", next.id))
+        Some(WayOn { to: next, chosen: None })
     }
 
     /// The location and the text of the `todo!` that a test has reached, if it is still there. In a skeleton, that of the

@@ -12,7 +12,7 @@ pub(crate) struct SavedGrade {
     pub(crate) source: String,
     /// The hash of the kit's tests.
     pub(crate) tests: String,
-    /// The seeds that passed. Those of separate runs are not joined, because only one run has a median.
+    /// The seeds that passed. A range from seed 1 is that of a single run, because only such a run has a median.
     pub(crate) passed: Vec<SeedRange>,
     /// The newest is last.
     pub(crate) failures: Vec<SavedFailure>,
@@ -31,7 +31,7 @@ pub(crate) struct SavedFailure {
     pub(crate) seed: Option<u64>,
     /// If a median has failed, the seeds that it was taken over.
     pub(crate) sample: Option<SeedRange>,
-    /// The number of seeds in the longest run that has found it.
+    /// The number of seeds in the longest run that has found it; see [`Unconfirmed`](crate::run::status::Unconfirmed).
     #[serde(default)]
     pub(crate) seeds_asked: u64,
     /// The ID of the violated rule. Missing for a course's own rule.
@@ -87,14 +87,47 @@ impl SavedGrade {
         }
         self.failures.extend(newer.failures);
         for seeds in newer.passed {
-            if !self.has_passed(seeds) {
-                self.passed.push(seeds);
+            if self.has_passed(seeds) {
+                continue;
+            }
+            let is_continued =
+                |old: &&mut SeedRange| old.first > 1 && old.last.checked_add(1) == Some(seeds.first);
+            match self.passed.iter_mut().find(is_continued) {
+                Some(old) => old.last = seeds.last,
+                None => self.passed.push(seeds),
             }
         }
     }
 
-    /// True if one run has passed all of these seeds.
-    pub(super) fn has_passed(&self, seeds: SeedRange) -> bool {
+    /// The number of different seeds that have passed, in however many runs.
+    pub(crate) fn seeds_passed(&self) -> u64 {
+        self.joined().iter().map(SeedRange::count).sum()
+    }
+
+    /// The first seed from 1 on that has not passed.
+    pub(crate) fn next_seed(&self) -> u64 {
+        let joined = self.joined();
+        joined.first().filter(|seeds| seeds.first <= 1).map_or(1, |seeds| seeds.last.saturating_add(1))
+    }
+
+    /// The seeds that have passed, in order, in as few ranges as possible.
+    fn joined(&self) -> Vec<SeedRange> {
+        let mut sorted = self.passed.clone();
+        sorted.sort_by_key(|seeds| seeds.first);
+        let mut joined: Vec<SeedRange> = Vec::new();
+        for seeds in sorted {
+            match joined.last_mut() {
+                Some(last) if seeds.first <= last.last.saturating_add(1) => {
+                    last.last = last.last.max(seeds.last)
+                }
+                _ => joined.push(seeds),
+            }
+        }
+        joined
+    }
+
+    /// True if one of the ranges has all of these seeds.
+    pub(crate) fn has_passed(&self, seeds: SeedRange) -> bool {
         self.passed.iter().any(|passed| passed.first <= seeds.first && seeds.last <= passed.last)
     }
 }
@@ -104,15 +137,14 @@ impl SavedFailure {
         let failure = grade.failure()?;
         let report = grade.run.report.as_ref();
         let unwritten = report.filter(|_| failure.class == Class::NotStarted);
-        let is_median = failure.class == Class::Performance && grade.failed_seed().is_none();
         Some(SavedFailure {
             class: failure.class,
             summary: failure.summary.clone(),
             cause: failure.cause.clone(),
             evidence: Some(failure.evidence),
             seed: grade.seed_to_replay(),
-            sample: grade.seeds.last().copied().filter(|_| is_median),
-            seeds_asked: grade.seeds_asked(),
+            sample: grade.seeds.last().copied().filter(|_| grade.has_failed_median()),
+            seeds_asked: grade.last_seeds().map_or(0, |seeds| seeds.count()),
             rule: report.and_then(|report| report.rule.clone()),
             leads: report.map(|report| report.leads.clone()).unwrap_or_default(),
             is_skipped: grade.run.is_skipped,

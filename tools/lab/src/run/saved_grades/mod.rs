@@ -1,11 +1,10 @@
 //! The grades that are saved between commands, in cargo's target folder.
 //!
-//! They record only what was seen (`evidence.rs`). [`SavedGrades::status`] derives what every screen says about a test.
-//!
-//! A **regression** is a seed beyond the default ones that has failed, and has not passed since. As in proptest, it runs
-//! with the default seeds.
+//! They record only what was seen: on each version of the code (`evidence.rs`), and which seeds have ever failed
+//! (`kept_seeds.rs`). [`SavedGrades::status`] derives what every screen says about a test.
 
 mod evidence;
+mod kept_seeds;
 #[cfg(test)]
 mod samples;
 #[cfg(test)]
@@ -20,14 +19,16 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub(crate) use self::evidence::{SavedFailure, SavedGrade};
+use self::kept_seeds::KeptSeeds;
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::os::disk;
 use crate::run::binaries::Binaries;
 use crate::run::grade::Grades;
 use crate::run::notes::{self, read_note, write_note};
-use crate::run::status::{Regression, Status};
+use crate::run::status::{Status, Unconfirmed};
 use crate::run::traces;
+use crate::students;
 use crate::terminal::file_lock::wait_for_lock;
 
 const GRADES: &str = "status.json";
@@ -38,8 +39,11 @@ const VERSIONS_MAX: usize = 50;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct SavedGrades {
-    /// By test ID, with the version that ran last at the end. Earlier ones are kept only for their rare failures.
+    /// By test ID, with the version that ran last at the end. Earlier ones are kept only for their rare failures,
+    /// which a checkout brings back.
     grades: BTreeMap<String, Vec<SavedGrade>>,
+    /// By test ID.
+    kept: BTreeMap<String, KeptSeeds>,
     /// The grades of releases up to 4a79b50d, until [`read`] has converted them.
     #[serde(rename = "tests", skip_serializing)]
     released: BTreeMap<String, Value>,
@@ -50,80 +54,54 @@ impl SavedGrades {
     pub(crate) fn insert(&mut self, test: &Test, grade: SavedGrade) {
         let mut latest =
             SavedGrade { source: grade.source.clone(), tests: grade.tests.clone(), ..SavedGrade::default() };
-        let mut kept = Vec::new();
+        let mut versions = Vec::new();
         for old in self.grades.remove(&test.id).unwrap_or_default() {
             if old.source == grade.source && old.tests == grade.tests {
                 latest = old;
-            } else if old.failures.iter().any(|failure| failure.is_rare(test))
-                || regressions(test, &kept).iter().any(|open| old.has_passed(SeedRange::only(open.seed)))
-            {
-                kept.push(old);
+            } else if old.failures.iter().any(|failure| failure.is_rare(test)) {
+                versions.push(old);
             }
         }
         latest.merge(grade);
-        kept.push(latest);
-        kept.drain(..kept.len().saturating_sub(VERSIONS_MAX));
-        self.grades.insert(test.id.clone(), kept);
+        self.kept.entry(test.id.clone()).or_default().update(test, &latest);
+        versions.push(latest);
+        versions.drain(..versions.len().saturating_sub(VERSIONS_MAX));
+        self.grades.insert(test.id.clone(), versions);
     }
 
     /// What is known about a test on the version that `is_current` accepts. `None` if it has never run.
     pub(crate) fn status(&self, test: &Test, is_current: impl Fn(&SavedGrade) -> bool) -> Option<Status> {
-        let (current, others) = self.split(test, is_current);
-        let grade = current.or(others.last().copied())?;
-        let regressions = if current.is_some() { regressions(test, others) } else { Vec::new() };
-        let is_complete = grade.has_passed(test.default_seeds())
-            && regressions.iter().all(|regression| grade.has_passed(SeedRange::only(regression.seed)));
+        let current = self.grade(test, is_current);
+        let grade = current.or(self.grade(test, |_| true))?;
         let status = match grade.failures.last() {
             Some(failure) => Status::Failed(Box::new(failure.clone())),
-            None if !is_complete => Status::PartlyRun,
-            None => {
-                let seeds = grade.passed.iter().map(SeedRange::count).max().unwrap_or(0);
-                let unconfirmed = regressions.into_iter().find(|regression| regression.long_run > seeds);
-                Status::Passed { seeds, unconfirmed }
-            }
+            None if !self.seeds(test).into_iter().all(|seeds| grade.has_passed(seeds)) => Status::PartlyRun,
+            None => Status::Passed { seeds: grade.seeds_passed(), unconfirmed: self.unconfirmed(test) },
         };
         Some(if current.is_some() { status } else { Status::Outdated(Box::new(status)) })
     }
 
-    /// The seeds that `test` and `watch` run if none are named: the default ones, and then the regressions.
-    pub(crate) fn seeds(&self, test: &Test, is_current: impl Fn(&SavedGrade) -> bool) -> Vec<SeedRange> {
-        let (current, others) = self.split(test, is_current);
+    /// The newest grade that `is_current` accepts.
+    pub(crate) fn grade(&self, test: &Test, is_current: impl Fn(&SavedGrade) -> bool) -> Option<&SavedGrade> {
+        self.grades.get(&test.id)?.iter().rfind(|grade| is_current(grade))
+    }
+
+    /// The seeds that `test` and `watch` run if none are named: the default ones, and then the kept ones.
+    pub(crate) fn seeds(&self, test: &Test) -> Vec<SeedRange> {
         let mut seeds = vec![test.default_seeds()];
-        for Regression { seed, .. } in regressions(test, others.into_iter().chain(current)) {
-            seeds.push(SeedRange::only(seed));
+        if let Some(kept) = self.kept.get(&test.id) {
+            seeds.extend(kept.seeds.iter().rev().copied().map(SeedRange::only));
         }
         seeds
     }
 
-    /// A test's current grade, and its other ones.
-    fn split(
-        &self,
-        test: &Test,
-        is_current: impl Fn(&SavedGrade) -> bool,
-    ) -> (Option<&SavedGrade>, Vec<&SavedGrade>) {
-        let mut grades: Vec<&SavedGrade> = self.grades.get(&test.id).into_iter().flatten().collect();
-        let current = grades.iter().rposition(|grade| is_current(grade)).map(|index| grades.remove(index));
-        (current, grades)
+    pub(crate) fn unconfirmed(&self, test: &Test) -> Option<Unconfirmed> {
+        self.kept.get(&test.id)?.unconfirmed
     }
 
     pub(crate) fn is_empty(&self) -> bool {
         self.grades.is_empty()
     }
-}
-
-/// The regressions that are left after these grades, which are in the order of time.
-fn regressions<'a>(test: &Test, grades: impl IntoIterator<Item = &'a SavedGrade>) -> Vec<Regression> {
-    let mut open: BTreeMap<u64, u64> = BTreeMap::new();
-    for grade in grades {
-        open.retain(|&seed, _| !grade.has_passed(SeedRange::only(seed)));
-        for failure in grade.failures.iter().filter(|failure| failure.is_rare(test)) {
-            if let (Some(seed), None) = (failure.seed, failure.sample) {
-                let long_run = open.entry(seed).or_insert(Regression::LONG_RUN_MIN);
-                *long_run = failure.seeds_asked.max(*long_run);
-            }
-        }
-    }
-    open.into_iter().map(|(seed, long_run)| Regression { seed, long_run }).collect()
 }
 
 /// Reads the saved grades; empty if nothing has been graded yet.
@@ -139,6 +117,17 @@ pub(crate) fn read(kit: &Kit) -> Result<SavedGrades, Error> {
             grade.failures.extend(serde_json::from_value(old).ok());
         }
         saved.grades.insert(id, vec![grade]);
+    }
+    // Releases up to c09d42f7 stored only the versions.
+    for test in &students::valid().tests {
+        if let Some(versions) = saved.grades.get(&test.id)
+            && !saved.kept.contains_key(&test.id)
+        {
+            let kept = saved.kept.entry(test.id.clone()).or_default();
+            for grade in versions {
+                kept.update(test, grade);
+            }
+        }
     }
     Ok(saved)
 }

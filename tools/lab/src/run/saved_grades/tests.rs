@@ -6,6 +6,8 @@ use super::*;
 use crate::run::status::Changes;
 use crate::students::sample_catalog;
 
+const UNCONFIRMED: Option<Unconfirmed> = Some(Unconfirmed { seed: 922, long_run: 3000 });
+
 struct Runs {
     test: Test,
     saved: SavedGrades,
@@ -35,12 +37,8 @@ impl Runs {
         failure.seed
     }
 
-    fn seeds(&self, source: &str) -> Vec<String> {
-        self.saved
-            .seeds(&self.test, |grade| grade.source == source)
-            .iter()
-            .map(SeedRange::to_string)
-            .collect()
+    fn seeds(&self) -> Vec<String> {
+        self.saved.seeds(&self.test).iter().map(SeedRange::to_string).collect()
     }
 }
 
@@ -59,30 +57,44 @@ fn only_a_run_of_its_own_seed_removes_a_failure() {
         assert!(!runs.add(SavedGrade::passing("a", 1, last)));
         assert_eq!(runs.failed_seed("a"), Some(922));
     }
-    assert_eq!(runs.seeds("a"), ["seeds 1-20", "seed 922"]);
     runs.add(SavedGrade::passing("a", 922, 922));
-    assert_eq!(runs.status("a"), Status::Passed { seeds: 921, unconfirmed: None });
+    assert_eq!(runs.status("a"), Status::Passed { seeds: 922, unconfirmed: UNCONFIRMED });
 }
 
 #[test]
-fn a_regression_runs_after_edits_until_it_passes_and_that_is_no_fix() {
+fn a_fix_is_unconfirmed_until_one_version_has_passed_as_many_seeds_and_the_seed_stays() {
     let mut runs = Runs::new();
     runs.add(failure("a", 922, 3000));
-    runs.add(failure("b", 922, 21));
-    runs.add(failure("c", 4, 21));
-    assert_eq!(runs.seeds("d"), ["seeds 1-20", "seed 922"]);
-    assert!(!runs.add(SavedGrade::passing("d", 1, 20)));
-    assert_eq!(runs.status("d"), Status::PartlyRun);
-    assert!(!runs.add(SavedGrade::passing("d", 922, 922)));
-    let unconfirmed = Some(Regression { seed: 922, long_run: 3000 });
-    assert_eq!(runs.status("d"), Status::Passed { seeds: 20, unconfirmed });
-    runs.add(SavedGrade::passing("d", 1, 3000));
-    assert_eq!(runs.status("d"), Status::Passed { seeds: 3000, unconfirmed: None });
+    runs.add(failure("b", 922, 1));
+    runs.add(failure("c", 4, 20));
+    for edit in ["d", "e", "f"] {
+        assert!(!runs.add(SavedGrade::passing(edit, 1, 20)));
+        assert_eq!(runs.status(edit), Status::PartlyRun);
+        assert!(!runs.add(SavedGrade::passing(edit, 922, 922)));
+        assert!(!runs.add(SavedGrade::passing(edit, 21, 1500)));
+        assert!(!runs.add(SavedGrade::passing(edit, 1000, 2999)));
+        assert_eq!(runs.status(edit), Status::Passed { seeds: 2999, unconfirmed: UNCONFIRMED });
+    }
+    assert_eq!(runs.saved.grade(&runs.test, |_| true).unwrap().next_seed(), 3000);
+    assert!(runs.add(SavedGrade::passing("f", 3000, 3000)));
 
-    runs.add(SavedGrade::passing("e", 1, 20));
-    assert_eq!(runs.seeds("f"), ["seeds 1-20"]);
+    runs.add(SavedGrade::passing("g", 1, 20));
+    runs.add(SavedGrade::passing("g", 922, 922));
+    assert_eq!(runs.status("g"), Status::Passed { seeds: 21, unconfirmed: None });
+    assert_eq!(runs.seeds(), ["seeds 1-20", "seed 922"]);
     assert_eq!(runs.failed_seed("a"), Some(922), "a checkout brings the failure back");
-    assert_eq!(runs.seeds("a"), ["seeds 1-20", "seed 922"]);
+}
+
+#[test]
+fn a_test_keeps_its_newest_seeds_but_none_that_reached_a_todo() {
+    let mut runs = Runs::new();
+    for seed in 101..=108 {
+        runs.add(failure(&seed.to_string(), seed, 1));
+    }
+    let todo = SavedFailure { seed: Some(500), ..SavedFailure::saying(Class::NotStarted, "") };
+    runs.add(SavedGrade::failing("skeleton", todo));
+    assert_eq!(runs.seeds(), ["seeds 1-20", "seed 108", "seed 107", "seed 106", "seed 105", "seed 104"]);
+    assert_eq!(runs.saved.unconfirmed(&runs.test), None, "no long run has found them");
 }
 
 #[test]
@@ -130,7 +142,7 @@ fn released_grades_open_as_outdated() {
         let status = |test| saved.status(test, |grade| !grade.source.is_empty()).unwrap();
         assert!(status(failed).is_outdated() && status(passed).is_outdated());
         assert_eq!(status(failed).failure().unwrap().rule.as_deref(), Some("ONE_VOTE"));
-        assert_eq!(saved.seeds(failed, |_| false)[1], SeedRange::only(922));
+        assert_eq!(saved.seeds(failed)[1], SeedRange::only(922));
         assert_eq!(*status(passed).last(), Status::Passed { seeds: 20, unconfirmed: None });
         store(&kit, &[]).unwrap();
     }
@@ -146,4 +158,21 @@ fn the_grades_of_c09d42f7_open_as_they_were() {
     let status = |id| saved.status(sample_catalog().test(id).unwrap(), |_| true).unwrap();
     assert_eq!(status("2a::vote_table").failure().unwrap().rule.as_deref(), Some("ONE_VOTE"));
     assert_eq!(status("2a::re_election"), Status::Passed { seeds: 20, unconfirmed: None });
+}
+
+#[test]
+fn a_rare_failure_that_c09d42f7_had_closed_is_unconfirmed() {
+    let folder = tempfile::tempdir().unwrap();
+    let kit = Kit::at(folder.path().into(), folder.path().join("target"));
+    let released = include_bytes!("../../../../../staff/released/status-rare-c09d42f7.json");
+    disk::write(&notes::path(kit.target(), GRADES), released).unwrap();
+    let catalog = sample_catalog();
+    let test = catalog.test("2a::vote_table").unwrap();
+    for _ in ["as released", "after a save"] {
+        let saved = read(&kit).unwrap();
+        let Unconfirmed { seed, long_run } = saved.unconfirmed(test).unwrap();
+        assert_eq!((saved.seeds(test)[1], long_run), (SeedRange::only(seed), 3000));
+        assert_eq!(saved.status(test, |_| true), Some(Status::PartlyRun));
+        store(&kit, &[]).unwrap();
+    }
 }

@@ -61,6 +61,8 @@ pub(super) struct Guide<'a> {
     old_report: Option<(&'a Test, Report)>,
     /// The stage that was last on the screen. It only orders the runs.
     stage: Option<&'a Stage>,
+    /// The last stage that this session has seen completed.
+    finished: Option<&'a Stage>,
     error: Option<String>,
     news: News<'a>,
 }
@@ -73,6 +75,7 @@ impl<'a> Guide<'a> {
             reports: BTreeMap::new(),
             old_report: None,
             stage: None,
+            finished: None,
             error: None,
             news: News::default(),
         }
@@ -122,9 +125,17 @@ impl<'a> Guide<'a> {
             }
             Update::Graded(results) => {
                 for TestResult { id, grade, report } in results {
-                    if self.catalog.test(&id).is_some_and(|test| self.work.add(test, grade)) {
-                        self.reports.insert(id, report);
+                    let Some(test) = self.catalog.test(&id) else { continue };
+                    let had_passed = self.work.current.has_passed(&id);
+                    if !self.work.add(test, grade) {
+                        continue;
                     }
+                    // Only a long run fails the same files later. Its report goes before a stage that is not begun.
+                    let is_idle = self.work.place().is_some_and(|place| !self.work.is_begun(place.stage));
+                    if had_passed && report.is_some() && is_idle {
+                        self.work.chosen = self.work.chosen.with_test(test);
+                    }
+                    self.reports.insert(id, report);
                 }
             }
         }
@@ -134,6 +145,17 @@ impl<'a> Guide<'a> {
         let fixed = self.work.shown.filter(is_fixed);
         self.news.fixed = fixed.or(self.news.fixed);
         self.follow();
+    }
+
+    pub(super) fn choose_stage(&mut self, stage: &str) {
+        self.choose(self.work.chosen.with_stage(Some(stage)));
+    }
+
+    /// Drops the choice, and sets the present stage aside if it is optional.
+    pub(super) fn follow_course(&mut self) {
+        let mut choice = self.work.chosen.with_stage(None);
+        choice.set_aside.extend(self.work.stage_to_set_aside().map(|stage| stage.id.clone()));
+        self.choose(choice);
     }
 
     pub(super) fn choose(&mut self, choice: Choice) {
@@ -154,6 +176,7 @@ impl<'a> Guide<'a> {
         self.work.chosen = self.work.choice();
         self.work.shown = place.map(|place| place.test);
         self.stage = place.map(|place| place.stage).or(self.stage);
+        self.finished = self.work.completed().pop().or(self.finished);
         // With nothing left to build, no round would clear the error of an earlier version.
         if !self.news.has_failed && self.next_batch().is_empty() {
             self.error = None;

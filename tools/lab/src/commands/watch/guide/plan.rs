@@ -1,12 +1,15 @@
 //! The order in which tests run: the one on the screen, its stage's checkpoints, those of the other stages up to the first
 //! that fails, and then the long tests. Stages that the learner's place does not depend on come last, if they passed before.
 //!
-//! A failure in a long run has only a brief report at first. If it is on the screen, it runs again for its full report once
+//! A failure in a slow test has only a brief report at first. If it is on the screen, it runs again for its full report once
 //! its stage's checkpoints have run.
+//!
+//! With nothing else to run, a long run tries new seeds.
 
-use labgrading::{Stage, Test};
+use labgrading::{SeedRange, Stage, Test};
 
 use super::Guide;
+use crate::commands::watch::long_run::Goal;
 use crate::kit::prerequisites::builds_on;
 
 impl<'a> Guide<'a> {
@@ -48,6 +51,42 @@ impl<'a> Guide<'a> {
             }
         }
         batches
+    }
+
+    /// The seeds to try if no run is due: those that confirm a fix, or else more of the stage that has just been finished.
+    pub(crate) fn long_run(&self) -> Vec<Goal<'a>> {
+        if self.error.is_some() || !self.next_batch().is_empty() {
+            return Vec::new();
+        }
+        let goal = |test: &'a Test, last| {
+            let first = self.work.grade(test).filter(|_| self.work.current.has_passed(&test.id))?.next_seed();
+            (first <= last).then_some(Goal { test, seeds: SeedRange { first, last } })
+        };
+        let mut goals = Vec::new();
+        for (test, unconfirmed) in self.work.unconfirmed() {
+            goals.extend(goal(test, unconfirmed.long_run));
+        }
+        if goals.is_empty() {
+            for stage in self.just_finished() {
+                goals.extend(self.catalog.tests_of(&stage.id).filter_map(|test| goal(test, u64::MAX)));
+            }
+        }
+        goals
+    }
+
+    /// The stage that the learner has finished last, unless they have begun the next. If this session has not seen that,
+    /// all finished stages on which no other builds.
+    fn just_finished(&self) -> Vec<&'a Stage> {
+        if self.work.place().is_some_and(|place| self.work.is_begun(place.stage)) {
+            return Vec::new();
+        }
+        let mut done: Vec<&Stage> = self.catalog.stages.iter().collect();
+        done.retain(|stage| self.work.is_done(&stage.id) && !self.work.is_given(stage));
+        if let Some(stage) = self.finished.filter(|stage| self.work.is_done(&stage.id)) {
+            return vec![stage];
+        }
+        let is_last = |stage: &&Stage| !done.iter().any(|later| builds_on(&later.id, &stage.id));
+        done.iter().copied().filter(is_last).collect()
     }
 
     fn checkpoints(&self, stage: &'a Stage) -> Vec<&'a Test> {

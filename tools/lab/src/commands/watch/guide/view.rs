@@ -6,7 +6,8 @@ use labtrace::report::Report;
 use super::Guide;
 use crate::kit::prerequisites::builds_on;
 use crate::run::next_step::{Git, Place, Position, failure, is_general, is_task_started};
-use crate::show::{WatchBody, WatchScreen};
+use crate::run::saved_grades::SavedGrade;
+use crate::show::{LongRun, WatchBody, WatchScreen};
 
 impl<'a> Guide<'a> {
     pub(crate) fn screen(&self) -> WatchScreen<'a> {
@@ -44,7 +45,9 @@ impl<'a> Guide<'a> {
                 .iter()
                 .filter(|test| work.is_graded(test) || pending.iter().any(|other| other.id == test.id))
                 .collect(),
-            also_failing: work.also_failing(stage),
+            also_failing: work.also_failing(place.map(|place| place.stage)),
+            unconfirmed: work.unconfirmed_line().filter(|_| !matches!(body, WatchBody::Guidance(_))),
+            long_run: self.long_run_progress(),
             way_on: place.and_then(|place| work.way_on(place)),
             grades: work.current.clone(),
             expected,
@@ -58,6 +61,20 @@ impl<'a> Guide<'a> {
             banner,
             body,
         }
+    }
+
+    fn long_run_progress(&self) -> Option<LongRun> {
+        let goals = self.long_run();
+        let first = goals.first()?;
+        let grades = goals.iter().filter_map(|goal| self.work.grade(goal.test));
+        let passed = grades.map(SavedGrade::seeds_passed).sum();
+        if first.seeds.last == u64::MAX {
+            let mut stages: Vec<&str> = goals.iter().map(|goal| goal.test.stage()).collect();
+            stages.dedup();
+            return Some(LongRun { subject: stages.join(", ").to_uppercase(), passed, needed: None });
+        }
+        let subject = if goals.len() == 1 { first.test.id.clone() } else { format!("{} tests", goals.len()) };
+        Some(LongRun { subject, passed, needed: Some(goals.iter().map(|goal| goal.seeds.last).sum()) })
     }
 
     /// The report to show, which may be outdated. The first failure of a new stage makes room for the news of the last one.
@@ -99,6 +116,9 @@ impl<'a> Guide<'a> {
     fn banner(&self, place: Place<'a>, report: &Report) -> Option<String> {
         if report.leads.is_brief {
             return Some("This run is long. Its code and events will appear here in a few seconds.".into());
+        }
+        if let Some(rarity) = self.work.rarity(place.test) {
+            return Some(rarity);
         }
         if let Some(done) = self.work.completed().last() {
             let done = done.id.to_uppercase();

@@ -5,7 +5,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use labgrading::{SeedRange, Test};
 
-use super::learner::{Learner, RARE_SEED, contents};
+use super::learner::{Learner, contents};
+use super::model::RARE_SEED;
 use crate::commands::answer::history::History;
 use crate::commands::watch::guide::Guide;
 use crate::kit::applied;
@@ -15,11 +16,10 @@ use crate::students::sample_catalog;
 
 #[test]
 fn all_commands_name_what_a_fresh_kit_names_after_any_sequence_of_actions() {
-    let mut catalog = sample_catalog();
-    catalog.stages.retain(|stage| !stage.is_optional || stage.lab() == "4");
-    catalog.tests.retain(|test| catalog.stages.iter().any(|stage| stage.id == test.stage()));
+    let catalog = sample_catalog();
     let all: Vec<&str> = catalog.stages.iter().map(|stage| stage.id.as_str()).collect();
-    let required: Vec<&str> = all.iter().copied().filter(|id| !id.starts_with('4')).collect();
+    let required: Vec<&str> =
+        all.iter().copied().filter(|id| !catalog.stage(id).unwrap().is_optional).collect();
     for seed in 0..20 {
         let mut hasher = DefaultHasher::new();
         let mut below = |limit: usize| {
@@ -29,9 +29,9 @@ fn all_commands_name_what_a_fresh_kit_names_after_any_sequence_of_actions() {
         let folder = tempfile::tempdir().unwrap();
         let mut learner = Learner::new(&catalog, folder.path());
         let mut versions = Vec::new();
-        let lab_4 = learner.tasks.iter().position(|task| task.0 == "4a").unwrap();
+        let optional = learner.tasks.iter().position(|task| !required.contains(&task.0)).unwrap();
         for step in 0..40 {
-            let action = below(26);
+            let action = below(30);
             println!("seed {seed}, step {step}: action {action} on {:?}", learner.model);
             versions.push(learner.model.clone());
             let next = learner.model.written.min(learner.tasks.len() - 1);
@@ -45,7 +45,7 @@ fn all_commands_name_what_a_fresh_kit_names_after_any_sequence_of_actions() {
                 7 => {
                     let next = learner.grade(&required, None);
                     assert!(
-                        next.is_none() || learner.model.written >= lab_4 || next == learner.in_fresh_kit()
+                        next.is_none() || learner.model.written >= optional || next == learner.in_fresh_kit()
                     );
                 }
                 8 if learner.watch.is_some() => learner.watch = None,
@@ -66,6 +66,7 @@ fn all_commands_name_what_a_fresh_kit_names_after_any_sequence_of_actions() {
                     // Git carries neither folder to a second laptop. Each may be missing already.
                     let _ = fs::remove_dir_all(learner.kit.target());
                     learner.seen.take();
+                    learner.kept.take();
                     if action == 17 {
                         let _ = fs::remove_dir_all(folder.path().join(".raftlab"));
                         learner.undoable.clear();
@@ -92,11 +93,53 @@ fn all_commands_name_what_a_fresh_kit_names_after_any_sequence_of_actions() {
                     let tests: Vec<&Test> = catalog.tests_of(learner.tasks[next].0).collect();
                     learner.run_and_store(&learner.work(), &tests, None);
                 }
-                24 => learner.write(lab_4 + below(learner.tasks.len() - lab_4), below(2) == 0, step),
+                25 | 26 => {
+                    // An edit that moves a rare failure to a seed beyond all runs fixes nothing.
+                    let Some(id) = learner.model.rare_bug.take() else { continue };
+                    let test = catalog.test(&id).unwrap();
+                    for edit in 0..3 {
+                        learner.add_comment(test.lab(), 100 * step + edit);
+                        learner.check();
+                        learner.grade(&[test.stage()], None);
+                    }
+                }
+                27 => {
+                    let mut guide = Guide::new(&catalog);
+                    guide.save(learner.work());
+                    guide.follow_course();
+                    guide.work.chosen.write(&learner.kit).unwrap();
+                }
+                24 | 28 => {
+                    learner.write(optional + below(learner.tasks.len() - optional), below(2) == 0, step)
+                }
                 _ => _ = fs::remove_file(folder.path().join(applied::RECORD)),
             }
             learner.check();
         }
+    }
+}
+
+#[test]
+fn a_failure_at_any_task_of_an_optional_stage_is_shown_or_else_named() {
+    let catalog = sample_catalog();
+    let folder = tempfile::tempdir().unwrap();
+    let mut learner = Learner::new(&catalog, folder.path());
+    for (task, (stage, _)) in learner.tasks.clone().into_iter().enumerate() {
+        if !catalog.stage(stage).unwrap().is_optional {
+            continue;
+        }
+        learner.write(task, true, task);
+        learner.grade(&[stage], None);
+        // The choice is gone, as on a second laptop.
+        Choice::default().write(&learner.kit).unwrap();
+        learner.watch = Some(Guide::new(&catalog));
+        learner.check();
+        let mut guide = learner.watch.take().unwrap();
+        assert_eq!(guide.screen().focus.map(|test| &test.id), learner.model.bug.as_ref());
+        guide.follow_course();
+        assert!(guide.screen().also_failing.unwrap().contains("(set aside)"));
+        guide.work.chosen.write(&learner.kit).unwrap();
+        learner.check();
     }
 }
 

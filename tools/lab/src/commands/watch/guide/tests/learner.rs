@@ -1,14 +1,15 @@
 //! The model of a learner, for `actions.rs`. The files, the records and the commands' decisions are real. Only the
-//! grader is simulated: each lab's file says how many of its tasks are written, and which tests deviate from that.
+//! grader is simulated (`model.rs`).
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use labgrading::{Catalog, Class, Evidence, SeedRange, Test, Unwritten, files_under};
+use labgrading::{Catalog, Class, SeedRange, Test, files_under};
 use labtrace::report::Report;
 
+use super::model::{self, CONTRACT, FILES, Model, RARE_SEED, Task, wrong};
 use crate::commands::answer::history::{History, Labs};
 use crate::commands::watch::guide::{Guide, TestResult, Update};
 use crate::commands::{answer, hint, replay, status, test};
@@ -16,34 +17,10 @@ use crate::kit::choice::Choice;
 use crate::kit::{Code, Kit, pristine};
 use crate::os::archive::{Files, tar};
 use crate::os::disk;
-use crate::run::next_step::{Work, write_shown};
+use crate::run::next_step::{self, Position, Work, write_shown};
 use crate::run::saved_grades::{self, SavedFailure, SavedGrade, SavedGrades};
-use crate::show::dashboard::pane_height;
+use crate::show::{self, dashboard::pane_height};
 use crate::terminal::Size;
-
-const FILES: [(&str, &str); 3] =
-    [("2", "labraft/src/raft.rs"), ("3", "labkv/src/server.rs"), ("4", "labshard/src/shards.rs")];
-
-/// The only seed on which a rare bug shows.
-pub(super) const RARE_SEED: u64 = 922;
-
-/// Nothing calls the `todo!` of these stages, so their tests fail with a report until they are written.
-const WITHOUT_A_STOP: [&str; 3] = ["2c", "3b", "4b"];
-
-/// What the learner's files contain.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Model {
-    /// The number of tasks that are written, in the order of the course.
-    pub(super) written: usize,
-    /// The ID of the checkpoint that those tasks fail.
-    pub(super) bug: Option<String>,
-    /// The ID of a checkpoint that they fail only on [`RARE_SEED`].
-    rare_bug: Option<String>,
-    /// The ID of a checkpoint that passes, although its task may not be written.
-    accident: Option<String>,
-    /// For each lab that the learner has edited since its skeleton or answer, the number of the last edit.
-    edits: BTreeMap<String, usize>,
-}
 
 /// The ID of a test, and the number of a task.
 pub(super) type Named = Option<(String, Option<u32>)>;
@@ -51,8 +28,7 @@ pub(super) type Named = Option<(String, Option<u32>)>;
 pub(super) struct Learner<'a> {
     catalog: &'a Catalog,
     pub(super) kit: Kit,
-    /// The stage and the number of each task.
-    pub(super) tasks: Vec<(&'a str, u32)>,
+    pub(super) tasks: Vec<Task<'a>>,
     pub(super) skeletons: Files,
     pub(super) model: Model,
     /// For each `--apply`: the model and the choice before it, and the labs that it did not change.
@@ -60,46 +36,37 @@ pub(super) struct Learner<'a> {
     pub(super) watch: Option<Guide<'a>>,
     /// The failures that no command may forget: the test, the hashes of the files and of the tests, and the seed.
     pub(super) seen: RefCell<BTreeSet<(String, String, String, u64)>>,
+    /// The tests that have failed on [`RARE_SEED`], each with whether a long run has found that, and none has passed since.
+    pub(super) kept: RefCell<BTreeMap<String, bool>>,
 }
 
 impl<'a> Learner<'a> {
     pub(super) fn new(catalog: &'a Catalog, root: &Path) -> Learner<'a> {
-        let tasks: BTreeSet<_> =
-            catalog.tests.iter().filter_map(|test| Some((test.stage(), test.due_task()?))).collect();
         let mut learner = Learner {
             catalog,
             kit: Kit::at(root.into(), root.join("target")),
-            tasks: tasks.into_iter().collect(),
+            tasks: model::tasks(catalog),
             skeletons: Files::new(),
             model: Model::default(),
             undoable: Vec::new(),
             watch: None,
             seen: RefCell::default(),
+            kept: RefCell::default(),
         };
         learner.skeletons = learner.labs().into_values().flatten().collect();
         disk::write(&root.join(pristine::ORIGINAL), tar(&learner.skeletons)).unwrap();
+        disk::write(&root.join(CONTRACT.0), CONTRACT.1).unwrap();
         learner.save();
         learner
     }
 
     /// The position in the course of the last task that a test needs.
     pub(super) fn task_of(&self, test: &Test) -> usize {
-        let last = (test.stage(), test.due_task().unwrap_or(u32::MAX));
-        self.tasks.iter().rposition(|task| *task <= last).unwrap()
+        model::task_of(&self.tasks, test)
     }
 
     fn labs(&self) -> Labs {
-        let mut labs = Labs::new();
-        for (lab, path) in FILES {
-            let of_lab = |id: &Option<String>| id.clone().filter(|id| id.starts_with(lab));
-            let Model { written, bug, rare_bug, accident, edits } = &self.model;
-            let mut text = format!("// {:?} {:?}\n", edits.get(lab), [bug, rare_bug, accident].map(of_lab));
-            for (stage, task) in self.tasks[*written..].iter().filter(|task| task.0.starts_with(lab)) {
-                text += &format!("todo!(\"{}: task {task}\");\n", stage.to_uppercase());
-            }
-            labs.insert(lab.into(), [(path.into(), text.into_bytes())].into());
-        }
-        labs
+        self.model.labs(&self.tasks)
     }
 
     pub(super) fn save(&self) {
@@ -150,17 +117,10 @@ impl<'a> Learner<'a> {
         }
     }
 
-    /// How a test fails on every seed, if it does.
-    fn common_failure(&self, test: &Test) -> Option<SavedFailure> {
-        let is_lucky = self.model.accident.as_ref() == Some(&test.id);
-        if self.task_of(test) < self.model.written || is_lucky {
-            return (self.model.bug.as_ref() == Some(&test.id)).then(wrong);
-        }
-        let (stage, task) = self.tasks[self.model.written];
-        let todo = format!("{}: task {task}", stage.to_uppercase());
-        let stopped =
-            SavedFailure::saying(Class::NotStarted, &Unwritten::new("raft.rs:1", &todo).to_string());
-        Some(if WITHOUT_A_STOP.contains(&stage) { wrong() } else { stopped })
+    /// Makes an edit that changes no verdict.
+    pub(super) fn add_comment(&mut self, lab: &str, edit: usize) {
+        self.model.edits.insert(lab.into(), edit);
+        self.save();
     }
 
     /// Grades tests of one stage, on the `named` seeds or else on those that the kit chooses.
@@ -173,15 +133,8 @@ impl<'a> Learner<'a> {
                 tests: work.version.tests.clone(),
                 ..SavedGrade::default()
             };
-            for seeds in named.map_or_else(|| work.seeds(test), |seeds| vec![seeds]) {
-                let is_found = self.model.rare_bug.as_ref() == Some(&test.id)
-                    && (seeds.first..=seeds.last).contains(&RARE_SEED);
-                let common = self
-                    .common_failure(test)
-                    .map(|failure| SavedFailure { seed: Some(seeds.first), ..failure });
-                grade.failures.extend(
-                    common.or_else(|| is_found.then(|| SavedFailure { seed: Some(RARE_SEED), ..wrong() })),
-                );
+            for seeds in named.map_or_else(|| work.saved.seeds(test), |seeds| vec![seeds]) {
+                grade.failures.extend(self.model.failure(&self.tasks, test, seeds));
                 if !grade.failures.is_empty() {
                     break;
                 }
@@ -205,6 +158,13 @@ impl<'a> Learner<'a> {
         saved_grades::store(&self.kit, &paired(tests, &results)).unwrap();
         for TestResult { id, grade, .. } in &results {
             let seed = grade.failures.last().and_then(|failure| failure.seed);
+            let is_long = named.is_some_and(|seeds| seeds.count() > RARE_SEED);
+            let mut kept = self.kept.borrow_mut();
+            if seed == Some(RARE_SEED) && grade.failures[0].class != Class::NotStarted {
+                *kept.entry(id.clone()).or_default() |= is_long;
+            } else if is_long && seed.is_none() {
+                kept.entry(id.clone()).and_modify(|is_unconfirmed| *is_unconfirmed = false);
+            }
             self.seen
                 .borrow_mut()
                 .extend(seed.map(|seed| (id.clone(), grade.source.clone(), grade.tests.clone(), seed)));
@@ -306,19 +266,51 @@ impl<'a> Learner<'a> {
         let size = Size { columns: 200, rows: 100 };
         let status = status::text(self.catalog, &self.kit, &[Code::STUDENT], size).unwrap();
         assert_eq!(next_in(&status), named);
-        assert_eq!(status.contains("Outdated: "), place.is_some_and(|place| place.is_outdated), "{status}");
+        let hint = hint::preface(&work, hint::request(self.catalog, &work, None).unwrap(), false);
+        self.check_doubts(&work, [&status, &hint]);
         named
     }
 
-    /// A failure comes first, and otherwise the first task that is not written. A stage of lab 4 must be begun or chosen.
+    /// The screens of `cargo lab` and `hint` deny no failure, and say the same about results that prove nothing.
+    fn check_doubts(&self, work: &Work<'a>, screens: [&str; 2]) {
+        let mut begun: Vec<&Test> = self.catalog.tests.iter().collect();
+        begun.retain(|test| self.model.has_begun(&self.tasks, test.stage()));
+        for stage in &self.catalog.stages {
+            assert_eq!(work.is_begun(stage), self.model.has_begun(&self.tasks, &stage.id), "{}", stage.id);
+        }
+        let failed = begun.iter().find(|test| next_step::failure(&work.current, test).is_some());
+        let is_current = work.place().is_some_and(|place| !place.is_outdated);
+        for screen in screens {
+            if failed.is_some() && work.place().is_none() {
+                assert!(screen.contains("Failing: ") && !screen.contains("No test is known"), "{screen}");
+            }
+            if !is_current && screens.iter().any(|screen| screen.contains("Outdated, because")) {
+                assert!(screen.contains(&work.outdated("")), "{screen}");
+            }
+            for (id, is_unconfirmed) in &*self.kept.borrow() {
+                let test = self.catalog.test(id).unwrap();
+                assert!(work.saved.seeds(test).contains(&SeedRange::only(RARE_SEED)), "{id}");
+                let is_own = self.model.edits.contains_key(test.lab());
+                if *is_unconfirmed && is_own && work.current.has_passed(id) {
+                    assert!(screen.contains("Unconfirmed fix: ") && screen.contains(id), "{screen}");
+                }
+            }
+        }
+        if let Position::Ungraded(stage) = work.position() {
+            let is_sent_back = screens[0].contains(&format!("Next: {} ", stage.id.to_uppercase()));
+            assert!(!is_sent_back || !work.latest.is_done(self.catalog, &stage.id), "{}", screens[0]);
+        }
+    }
+
+    /// A failure comes first, and otherwise the first task that is not written. An optional stage must be begun or chosen.
     fn check_position(&self, named: &Named) {
         let work = self.work();
         let test = named.as_ref().map(|(id, _)| self.catalog.test(id).unwrap());
         let rare_bug = self.model.rare_bug.as_ref().filter(|id| work.current.failure(id).is_some());
         let bugs: Vec<&String> = self.model.bug.iter().chain(rare_bug).collect();
         let next = self.tasks.get(self.model.written);
-        let is_offered = |&(stage, task): &(&str, u32)| {
-            stage.starts_with('4') && task == 1 && work.choice().stage.is_none()
+        let is_offered = |&(stage, task): &Task<'_>| {
+            self.catalog.stage(stage).unwrap().is_optional && task == 1 && work.choice().stage.is_none()
         };
         if !bugs.is_empty() {
             assert!(bugs.contains(&&test.unwrap().id), "{named:?}");
@@ -346,7 +338,7 @@ impl<'a> Learner<'a> {
         version.answered.clear();
         let mut known = SavedGrades::default();
         if let Some(test) = self.model.rare_bug.as_ref().and_then(|id| self.catalog.test(id))
-            && saved.seeds(test, |grade| version.produced(test.lab(), grade)).len() > 1
+            && saved.seeds(test).len() > 1
         {
             known.insert(test, SavedGrade::failing("", SavedFailure { seed: Some(RARE_SEED), ..wrong() }));
         }
@@ -354,7 +346,11 @@ impl<'a> Learner<'a> {
         work.chosen = chosen;
         let mut guide = Guide::new(self.catalog);
         guide.save(work);
-        finish(&mut guide, |work, batch| self.run(work, batch, None))
+        while let batch @ [_, ..] = &guide.next_batch()[..] {
+            let results = self.run(&guide.work, batch, None);
+            guide.update(&guide.work.version.clone(), Update::Graded(results));
+        }
+        named_by(&guide)
     }
 
     /// A failure stays while the files and the tests do. A rare one also comes back with them.
@@ -401,17 +397,18 @@ fn finish<'a>(guide: &mut Guide<'a>, run: impl Fn(&Work<'a>, &[&'a Test]) -> Vec
         guide.update(&version, Update::Graded(results));
         let screen = guide.screen();
         let text = screen.text(&screen.body.laid_out(80), 80);
+        assert!(!show::watched(&screen).contains("lab watch"), "{text}");
         let top: String = text.split_inclusive('\n').take(pane_height(Size::USUAL)).collect();
         if let Some(test) = screen.focus.filter(|test| matches!(guide.reports.get(&test.id), Some(Some(_)))) {
             assert!(top.contains(&format!("FAIL {}", test.id)) && top.contains("S0 went wrong"), "{top}");
         }
     }
-    let screen = guide.screen();
-    screen.focus.map(|test| (test.id.clone(), screen.task.and_then(|test| test.owning_task)))
+    named_by(guide)
 }
 
-fn wrong() -> SavedFailure {
-    SavedFailure { evidence: Some(Evidence::Act), ..SavedFailure::saying(Class::Safety, "S0 went wrong") }
+fn named_by(guide: &Guide<'_>) -> Named {
+    let screen = guide.screen();
+    screen.focus.map(|test| (test.id.clone(), screen.task.and_then(|test| test.owning_task)))
 }
 
 fn paired<'a>(tests: &[&'a Test], results: &[TestResult]) -> Vec<(&'a Test, SavedGrade)> {

@@ -2,6 +2,8 @@
 
 mod actions;
 mod learner;
+mod long_runs;
+mod model;
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -30,10 +32,14 @@ impl Code {
         format!("{self:?}")
     }
 
+    /// Its optional stages run only when they are chosen.
     fn version(&self) -> Version {
+        let stages = &crate::students::valid().stages;
+        let is_begun = |stage: &Stage| !stage.is_optional && stage.id.as_str() <= self.written.0;
         Version {
             sources: ["2", "3", "4"].map(|lab| (lab.into(), vec![self.hash()])).into(),
             skeletons: Some([].into()),
+            begun: stages.iter().map(|stage| (stage.id.clone(), is_begun(stage))).collect(),
             ..Version::default()
         }
     }
