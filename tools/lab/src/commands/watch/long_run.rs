@@ -1,13 +1,17 @@
 //! Gives the tests of a long run equal time, in turn. It does no I/O.
 //!
 //! A turn is one process that runs a range of new seeds. Turns start short, so that every test runs soon.
+//! A fast test that has passed many seeds waits for the others, whose next seeds are likelier to fail.
 
 use std::time::Duration;
 
 use labgrading::{SeedRange, Test};
 
 /// The time of all long runs after one save. They use one core, which leaves a margin to three CPU minutes.
-pub(super) const TIME_LIMIT: Duration = Duration::from_secs(170);
+pub(super) const TIME_LIMIT: Duration = Duration::from_secs(175);
+
+/// The number of seeds after which a test waits until all have had as many.
+const MANY_SEEDS: u64 = 1000;
 
 /// The seeds of a test's first turn, which measures its speed.
 const FIRST_SEEDS: u64 = 3;
@@ -36,13 +40,15 @@ impl<'a> Turns<'a> {
         Turns(goals.iter().map(|&goal| Progress { goal, seeds_run: 0, time: Duration::ZERO }).collect())
     }
 
-    /// The turn of the test that has had the least time. `None` once all goals are reached.
+    /// The turn of the test that has had the least time, of those that do not wait. `None` once all goals are reached.
     pub(super) fn next(&self) -> Option<Goal<'a>> {
         let unfinished = self.0.iter().filter(|progress| progress.goal.seeds.count() > 0);
-        let Progress { goal, seeds_run, time } = unfinished.min_by_key(|progress| progress.time)?;
+        let Progress { goal, seeds_run, time } =
+            unfinished.min_by_key(|progress| (progress.goal.seeds.first > MANY_SEEDS, progress.time))?;
         let affordable = *seeds_run as f64 * TURN_MAX.div_duration_f64(*time);
         let count = if *seeds_run == 0 { FIRST_SEEDS } else { (affordable as u64).clamp(1, 4 * seeds_run) };
-        let last = goal.seeds.first.saturating_add(count - 1).min(goal.seeds.last);
+        let end = if goal.seeds.first > MANY_SEEDS { u64::MAX } else { MANY_SEEDS };
+        let last = goal.seeds.first.saturating_add(count - 1).min(goal.seeds.last).min(end);
         Some(Goal { test: goal.test, seeds: SeedRange { first: goal.seeds.first, last } })
     }
 
@@ -62,9 +68,9 @@ mod tests {
     use crate::students::sample_catalog;
 
     #[test]
-    fn tests_of_any_speed_get_equal_time_and_skip_no_seed() {
+    fn tests_get_equal_time_and_skip_no_seed_but_a_fast_one_waits() {
         let catalog = sample_catalog();
-        let speeds = [1, 20, 900].map(Duration::from_millis);
+        let speeds = [1, 200, 900].map(Duration::from_millis);
         let goal = |test| Goal { test, seeds: SeedRange { first: 21, last: u64::MAX } };
         let goals: Vec<Goal<'_>> = catalog.tests.iter().take(speeds.len()).map(goal).collect();
         let mut turns = Turns::new(&goals);
@@ -79,7 +85,8 @@ mod tests {
             times[index] += time;
             turns.record(turn, time);
         }
-        assert!(times.iter().all(|time| time.abs_diff(TIME_LIMIT / 3) <= TURN_MAX), "{times:?}");
+        assert_eq!(next_seeds[0], MANY_SEEDS + 1);
+        assert!(times[1].abs_diff(times[2]) <= TURN_MAX, "{times:?}");
     }
 
     #[test]
