@@ -27,9 +27,11 @@ pub(super) fn client_finds_leader(test: Graded) {
         }
         script.refuse_next(40);
         script.append(client, "late");
-        if cases::is_extreme(script.seed()) {
-            script.begin_outage(cases::LONG_TIME, script.seed() % 20 < 10);
+        if script.begin_long_outage() {
             script.append(client, "much later");
+        }
+        if script.begin_long_outage() {
+            script.get(client);
         }
         script.silence_each_leader(|leader| _ = script.append(client, &format!("y{leader}")));
         script.silence_each_leader(|_| script.get(client));
@@ -38,6 +40,8 @@ pub(super) fn client_finds_leader(test: Graded) {
 
 /// Every retry of an operation has the same client ID and sequence number, and no other operation shares them.
 /// The sequence numbers increase. On one seed in ten, the test also compares the IDs of thousands of clients.
+///
+/// A race phase follows, on the client's threads.
 pub(super) fn requests_keep_their_number(test: Graded) {
     test.with_client_script(3, |script| {
         let clients = [script.new_client(), script.new_client()];
@@ -86,6 +90,7 @@ pub(super) fn requests_keep_their_number(test: Graded) {
         if script.seed() % 10 == 2 {
             script.check_ids_differ();
         }
+        script.enumerate_races(|script, client, value| _ = script.append(client, value));
     });
 }
 

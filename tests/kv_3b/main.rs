@@ -59,6 +59,7 @@ fn snapshot_size(test: Graded) {
         for _ in 0..100 {
             kv.put(client, "x");
             kv.get(client, "x");
+            kv.append(client, "x");
             kv.put(client, "y");
         }
         kv.require_snapshot();

@@ -2,7 +2,7 @@
 //!
 //! S0 runs the student's Raft and service; the harness simulates its peers and clients: see `ServiceScript`.
 
-use harness::{Graded, RequestCase, ServiceScript, get_of, put_of, rule, swap_of};
+use harness::{Answer, ClientScript, Graded, RequestCase, ServiceScript, get_of, put_of, rule, swap_of};
 use labkv::SwapArgs;
 
 /// The value before a swap, the expected value, the new value, and the value after the swap.
@@ -49,7 +49,8 @@ pub(super) fn swap_table(test: Graded) {
 }
 
 /// Swaps are retried after other clients have changed the value, at a new leader, and after a snapshot is restored or installed.
-/// Each retry gets the original reply and has no effect. Swaps that fail still lead to snapshots.
+/// Each retry gets the original reply and has no effect. Swaps that fail still lead to snapshots, and no swap
+/// stays in them for good.
 pub(super) fn repeated_swap(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         script.raft.elect();
@@ -68,16 +69,40 @@ pub(super) fn repeated_swap(test: Graded) {
         );
         script.check_late_duplicates(rule::REPEATED_SWAP, &cases);
         check_repeated(script, &swaps, 3, "", "both swaps also arrived before S0 had reapplied its log");
+        // Every other swap succeeds.
+        let other = |client: &u64| swap_of(*client, 1, "other", ["", "x"][*client as usize % 2], "");
+        let later = script.age_by("swaps", |clients| _ = script.ask_all(clients.iter().map(other)));
         script.make_snapshot(4);
         if script.raft.world().seed() % 2 == 1 {
             script.restart_as_leader();
-            check_repeated(script, &swaps, 4, "", "in between, S0 took a snapshot and restarted");
+            check_repeated(
+                script,
+                &swaps,
+                4,
+                "",
+                &format!("in between{later}, S0 took a snapshot and restarted"),
+            );
         } else {
             script.install_own_snapshot();
             check_repeated(script, &swaps, 4, "", "in between, S0 started empty and received a snapshot");
         }
         script.check_log_stays_short("failed swaps", |number, key| swap_of(9, number, key, "a", "b"));
+        check_old_replies_dropped(script);
     });
+}
+
+fn check_old_replies_dropped(script: &ServiceScript) {
+    let swap = |number: u64| {
+        // Two of three swaps succeed.
+        let (expected, new) = [("b", ""), ("", "b"), ("a", "c")][number as usize % 3];
+        script.ask(&swap_of(10, number, "s", expected, new));
+    };
+    // 3B charges a service that keeps every kind of request.
+    if let Some(growth) = script.snapshot_growth(swap)
+        && script.snapshot_growth(|number| script.ask(&put_of(11, number, "s", "a"))).is_none()
+    {
+        script.fail_growth(rule::OLD_REPLIES_DROPPED, "one swap", growth);
+    }
 }
 
 /// Retries each of these swaps, and checks that it gets the original reply and leaves the value unchanged. `round`
@@ -109,26 +134,40 @@ fn check_repeated(
 
 /// The client tries each server in turn, always with the same sequence number, until one replies Ok. The client then
 /// returns the previous value.
+///
+/// A race phase follows, on the client's threads.
 pub(super) fn client_swaps(test: Graded) {
     test.with_client_script(3, |script| {
         let client = script.new_client();
         // The last two swaps would leave the value as it is, but must still find out what it is.
         let changing = (0..8).map(|step| (format!("x{step}"), format!("x{}", step + 1)));
         for (expected, new) in changing.chain(["same", ""].map(|value| (value.into(), value.into()))) {
-            let leader = script.answer_from_one();
+            script.answer_from_one();
             let held = if script.random().chance(0.5) { expected.clone() } else { "another".into() };
-            let operation = format!("C{client} swap(\"k\", {expected:?}, {new:?})");
-            let (tried, found) = script.swap(client, (&expected, &new), &held);
-            script.check_number_kept(&operation, &tried);
-            script.expect(
-                rule::SWAPS_THE_EXPECTED,
-                format_args!("{operation} returns the value in S{leader}'s reply"),
-                found == held,
-                format_args!("S{leader} replied {held:?} to {operation}, but the client returned {found:?}"),
-            );
+            check_returns(script, client, (&expected, &new), &held);
+        }
+        if script.begin_long_outage() {
+            check_returns(script, client, ("", "much later"), "another");
         }
         script.silence_each_leader(|leader| _ = script.swap(client, ("", &format!("y{leader}")), ""));
+        script.enumerate_races(|script, client, new| {
+            check_returns(script, client, ("", new), &format!("not {new}"))
+        });
     });
+}
+
+/// Has a client swap, and checks that it keeps its sequence number and returns `held`, which the leader replies.
+fn check_returns(script: &ClientScript, client: usize, (expected, new): (&str, &str), held: &str) {
+    let operation = format!("C{client} swap(\"k\", {expected:?}, {new:?})");
+    let (tried, found) = script.swap(client, (expected, new), held);
+    script.check_number_kept(&operation, &tried);
+    let leader = tried.iter().find(|tried| tried.answer == Answer::Ok).map_or(0, |tried| tried.server);
+    script.expect(
+        rule::SWAPS_THE_EXPECTED,
+        format_args!("{operation} returns the value in S{leader}'s reply"),
+        found == held,
+        format_args!("S{leader} replied {held:?} to {operation}, but the client returned {found:?}"),
+    );
 }
 
 /// Swaps `key` as client 1 with sequence number `number`, and checks the reply and the resulting value.

@@ -292,6 +292,8 @@ pub(super) fn returns_when_installed(test: Graded) {
 
 /// A client is created without the network, waits for the first configuration, and finds the leader of each key's
 /// group, also after that leader has crashed.
+///
+/// A race phase follows, on the client's threads.
 pub(super) fn client_finds_group(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.add_rule(LinkRule { links: Links::All, kinds: Kinds::All, leg: None, effect: Effect::Hold });
@@ -305,6 +307,11 @@ pub(super) fn client_finds_group(test: Graded) {
         store.replace_leaders();
         store.append(&client, [0]);
         store.get(&client, 1);
+        store.enumerate_races(client.node, "a client", || {
+            store.append(&client, [0, 1]);
+            store.get(&client, 0);
+            store.get(&client, 1);
+        });
     });
 }
 
@@ -318,7 +325,7 @@ pub(super) fn client_looks_again(test: Graded) {
         store.add_line("2 YYYYXXXX");
         store.take_steps(1);
         let write = store.begin_append(&client, 0);
-        store.sleep_ms(1_000);
+        store.wait_out_ms(1_000);
         store.take_steps(2);
         store.wait(write);
         store.check_progress(&client);

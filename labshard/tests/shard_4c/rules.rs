@@ -4,7 +4,7 @@
 
 use harness::shard::{GroupScript, Setup, ShardCluster, X, Y, Z, append_to, put_to};
 use harness::{Graded, ServiceScript, rule};
-use labshard::Content;
+use labshard::{Action, Content, ExecuteArgs};
 
 use super::LIMIT;
 
@@ -61,7 +61,7 @@ pub(super) fn done_comes_last(test: Graded) {
         store.take_steps(11);
         store.switch_off(X);
         let finish = store.begin_finish(&store.new_controller());
-        store.sleep_ms(10_000);
+        store.wait_out_ms(10_000);
         store.switch_on(X);
         store.wait(finish);
         store.check_acknowledged(2);
@@ -147,6 +147,7 @@ fn check_snapshot<'a>(
     let write = append_to(2, "b", 0xc2, 1);
     group.execute(&append_to(1, "a", 0xc1, 1));
     group.execute(&write);
+    let later = group.age_with(2);
     let sampled = 1 + group.raft.world().seed() as usize % 2;
     group.write_samples(sampled);
     group.freeze(1, 2);
@@ -161,7 +162,7 @@ fn check_snapshot<'a>(
         2,
         "b",
         rule::SESSIONS_IN_SNAPSHOT,
-        &format!("{story}, and the append of \"b\" was retried"),
+        &format!("{story}, and the append of \"b\" was retried{later}"),
     );
     group.install(1, 3, &group.give_away(1, 2));
     let story = format!("{story}, and the frozen shard moved");
@@ -190,7 +191,7 @@ pub(super) fn numbers_after_restart(test: Graded) {
     });
 }
 
-/// A snapshot contains no values from shards that have moved away.
+/// A snapshot contains no values from shards that have moved away, and no history of requests.
 pub(super) fn content_leaves_disk(test: Graded) {
     test.with_group_script(LIMIT, |script| {
         let mut group = GroupScript::for_snapshots(script, &[1]);
@@ -203,5 +204,12 @@ pub(super) fn content_leaves_disk(test: Graded) {
             !String::from_utf8_lossy(&group.raft.disk_snapshot()).contains("moved away"),
             "shard 1 is deleted, but S0's next snapshot still contains its value \"moved away\"",
         );
+        group.install(1, 3, &Content::default());
+        group.check_keeps_no_history(rule::SNAPSHOT_IS_SMALL, "a write, a get and a migration", |round| {
+            let write = if round.is_multiple_of(2) { put_to } else { append_to };
+            group.execute(&write(1, "a", 0xc2, 2 * round - 1));
+            group.execute(&ExecuteArgs { action: Action::Get, ..put_to(1, "", 0xc2, 2 * round) });
+            group.install(1, 2 * round + 3, &group.give_away(1, 2 * round + 2));
+        });
     });
 }

@@ -5,12 +5,14 @@
 
 use std::time::Duration;
 
-use harness::shard::{GroupScript, Y, append, append_to, attempt_of, expect, get, prepare_of, put, put_to};
+use harness::shard::{
+    Client, GroupScript, ShardCluster, Y, append, append_to, attempt_of, expect, get, prepare_of, put, put_to,
+};
 use harness::{Graded, RequestCase, rule};
 use labrpc::{Effect, Leg};
 use labshard::transactions::Decision::{Abort, Commit};
 use labshard::transactions::{DecideArgs, Mismatch, PrepareArgs, ResolveArgs, Served, Vote};
-use labshard::{Action, ExecuteArgs, Outcome, SHARDS};
+use labshard::{Action, ExecuteArgs, Outcome, SHARDS, ShardId};
 
 use super::{SPLIT, with_two_groups};
 
@@ -106,12 +108,12 @@ pub(super) fn duplicate_prepare(test: Graded) {
 /// A get is rejected while an attempt may still write its key, and a write also while an attempt has only read it.
 pub(super) fn locked_key_is_rejected(test: Graded) {
     test.with_participant_script(None, |script| {
-        let mut group = GroupScript::serving(script, &[1, 2, 3, 4]);
+        let mut group = GroupScript::serving(script, &[1, 2, 3]);
         let id = attempt_of(0xc1, 1);
         group.prepare(id, &[append("k1", "a")], &[]);
         group.prepare(id, &[get("k2")], &[""]);
         group.prepare(id, &[expect("k3", "")], &[]);
-        let story = format!("a prepared attempt appends to \"k1\"{}", group.age_with(4));
+        let story = format!("a prepared attempt appends to \"k1\"{}", group.age_with_prepares());
         group.check_not_here(1, rule::KEYS_ARE_LOCKED, &story);
         for write in [put_to(1, "x", PLAIN, 1), append_to(2, "x", PLAIN, 2), put_to(3, "x", PLAIN, 3)] {
             let seen = format!("a prepared attempt uses {:?}, but S0 executed {write:?}", write.key);
@@ -253,7 +255,7 @@ pub(super) fn late_prepare_is_stale(test: Graded) {
         };
         group.prepare(attempt(1), &write, &[]);
         group.resolve(attempt(1), 1, Commit);
-        check_stale(1, &format!("the attempt was committed{}", group.age_with(1)));
+        check_stale(1, &format!("the attempt was committed{}", group.age_with_attempts(false)));
         group.resolve(attempt(3), 1, Abort);
         check_stale(3, "the attempt was aborted before its Prepare arrived");
         group.resolve(attempt(1), 1, Commit);
@@ -320,13 +322,14 @@ pub(super) fn needs_all_votes(test: Graded) {
         }
         store.switch_off(Y);
         let call = store.begin_transaction(&client, store.appends(&[1, 5]));
-        store.sleep_ms(5_000);
+        store.wait_out_ms(5_000);
         store.switch_on(Y);
         _ = store.wait(call);
     });
 }
 
-/// After a conflict, a coordinator starts a new attempt. The old one is stale wherever it was aborted.
+/// After a conflict, a coordinator starts a new attempt. The old one is stale wherever it was aborted, and its reads
+/// are void.
 pub(super) fn retries_after_conflict(test: Graded) {
     const STALE_VOTES_MAX: usize = 5;
     with_two_groups(test, |store| {
@@ -348,10 +351,30 @@ pub(super) fn retries_after_conflict(test: Graded) {
             seen,
         );
         _ = store.wait(call);
+        write_between_attempts(store, &client, shard);
     });
 }
 
+/// While a lock on one shard blocks a transaction, another client changes what it has read on the other.
+fn write_between_attempts(store: &mut ShardCluster, client: &Client, locked: ShardId) {
+    let holder = store.leave_in_doubt(&[locked]);
+    // Otherwise, a client that has the recovery of 4E would abort the holder.
+    store.hold::<DecideArgs>(client);
+    let operations = vec![get("k1"), store.unique_append("k1"), get("k5"), store.unique_append("k5")];
+    let call = store.begin_transaction(client, operations);
+    store.wait_attempt(client, &call, |attempt| attempt.count_votes(&Vote::Locked(holder)) > 0);
+    // A coordinator may keep its lock while it waits, so this need not return yet.
+    let write = store.begin_append(&store.new_client(), if locked == 1 { 5 } else { 1 });
+    store.wait_out_ms(400);
+    store.resolve(holder, locked, Abort);
+    store.heal();
+    store.wait(write);
+    _ = store.wait(call);
+}
+
 /// Every shard that was asked to prepare learns the outcome, whatever it voted, and even if requests are lost.
+///
+/// A race phase follows, on the coordinator's threads.
 pub(super) fn resolves_everywhere(test: Graded) {
     with_two_groups(test, |store| {
         store.configure(SPLIT);
@@ -372,6 +395,12 @@ pub(super) fn resolves_everywhere(test: Graded) {
             _ = store.wait(call);
             store.check_resolved(&client);
         }
+        store.affect::<ResolveArgs>(Leg::Request, Effect::Lose(1.0));
+        let call = store.begin_transaction(&client, vec![store.unique_append("k1"), expect("k5", "")]);
+        store.wait_out_ms(0);
+        store.heal();
+        _ = store.wait(call);
+        store.check_resolved(&client);
         // A duplicate Prepare may find the key free that the original found locked.
         let late = Duration::from_millis(400);
         store.affect::<PrepareArgs>(Leg::Request, Effect::Duplicate { chance: 1.0, delay: late..late * 2 });
@@ -381,6 +410,12 @@ pub(super) fn resolves_everywhere(test: Graded) {
         store.resolve(holder, 5, Abort);
         _ = store.wait(call);
         store.sleep_ms(1_000);
+        store.check_resolved(&client);
+        store.enumerate_races(client.node, "a coordinator", || {
+            _ = store.transact(&client, store.appends(&[1, 5]));
+            _ = store.transact(&client, vec![store.unique_append("k1"), expect("k5", "")]);
+            _ = store.transact(&client, vec![get("k1"), get("k5")]);
+        });
         store.check_resolved(&client);
     });
 }

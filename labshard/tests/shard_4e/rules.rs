@@ -75,10 +75,10 @@ pub(super) fn decision_outlives_locks(test: Graded) {
             group.resolve(id, 1, decision);
         }
         group.raft.sleep(Duration::from_secs(20));
-        group.age_with(1);
+        let others = if group.age_with_attempts(true).is_empty() { "" } else { ", before a thousand other clients' attempts" };
         for (id, decision, opposite) in cases {
             let story = format!(
-                "the decision was {decision:?}, and the primary shard resolved the attempt at least 20 s ago"
+                "the decision was {decision:?}, and the primary shard resolved the attempt at least 20 s ago{others}"
             );
             group.check_decision(id, opposite, decision, rule::FIRST_PROPOSAL_WINS, &story);
         }
@@ -120,7 +120,7 @@ pub(super) fn decides_before_resolving(test: Graded) {
         // A Decide whose call fails may have been recorded.
         store.affect::<DecideArgs>(Leg::Reply, Effect::Lose(1.0));
         let call = store.begin_transaction(&client, store.appends(&[1, 5]));
-        store.sleep_ms(5_000);
+        store.wait_out_ms(5_000);
         store.heal();
         _ = store.wait(call);
     });

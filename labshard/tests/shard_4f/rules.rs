@@ -1,6 +1,6 @@
 //! The rules of stage 4F, one checkpoint each, in the order in which students encounter them.
 
-use harness::shard::{Decisions, GroupScript, X, Y, append, attempt_of, expect, get, prepare_of};
+use harness::shard::{Decisions, GroupScript, X, Y, append, attempt_of, expect, get, prepare_of, put};
 use harness::{Graded, Rule, rule};
 use labshard::transactions::Decision::{Abort, Commit};
 use labshard::transactions::{DecideArgs, ResolveArgs, Vote};
@@ -43,10 +43,10 @@ pub(super) fn locks_move(test: Graded) {
         prepare(&group);
         let expecting = attempt_of(EXPECTING, 1);
         group.prepare(expecting, &[expect("expected1", "")], &[]);
+        let story = &format!("the shard moved with an attempt in doubt{}", group.age_with_prepares());
         let content = group.give_away(1, 2);
         group.next_group();
         group.install(1, 2, &content);
-        let story = "the shard moved with an attempt in doubt";
         group.check_reply(
             &prepare_of(attempt_of(0xd5, 1), &[append("expected1", "x")]),
             Vote::Locked(expecting),
@@ -63,6 +63,7 @@ pub(super) fn decisions_move(test: Graded) {
     test.with_participant_script(None, |script| {
         let mut group = GroupScript::serving(script, &[1]);
         decide(&group);
+        let story = &format!("the shard moved{}", group.age_with_attempts(true));
         prepare(&group);
         // This client has both a resolved attempt and one in doubt.
         let resolved = attempt_of(0xc5, 1);
@@ -74,7 +75,6 @@ pub(super) fn decisions_move(test: Graded) {
             group.next_group();
         }
         group.install(1, 3, &content);
-        let story = "the shard moved";
         check_decided(&group, rule::TRANSACTIONS_MOVE, story);
         check_prepared(&mut group, rule::TRANSACTIONS_MOVE, story);
         let story = "the attempt was resolved, its client prepared the next one, and the shard moved";
@@ -105,11 +105,18 @@ pub(super) fn restart_keeps_transactions(test: Graded) {
     });
 }
 
-/// That state also reaches a server that has fallen behind.
+/// That state also reaches a server that has fallen behind. It does not grow with one client's resolved attempts.
 pub(super) fn snapshot_replaces_state(test: Graded) {
     test.with_participant_script(LIMIT, |script| {
         let story = "S0 fell behind and received a snapshot";
-        check_snapshot(GroupScript::for_snapshots(script, &[1]), GroupScript::next_server, story);
+        let group = GroupScript::for_snapshots(script, &[1, 2]);
+        // The primary shard may keep old decisions, so these attempts run on another.
+        group.check_keeps_no_history(rule::RESOLVED_DROPPED, "a Prepare and a Resolve", |round| {
+            let id = attempt_of(0xc8, round);
+            group.prepare(id, &[put("k2", "a")], &[]);
+            group.resolve(id, 2, if round.is_multiple_of(2) { Commit } else { Abort });
+        });
+        check_snapshot(group, GroupScript::next_server, story);
     });
 }
 
@@ -119,6 +126,7 @@ fn check_snapshot<'a>(
     story: &str,
 ) -> GroupScript<'a> {
     decide(&group);
+    let story = &format!("{story}{}", group.age_with_attempts(true));
     prepare(&group);
     let is_frozen = group.raft.world().seed().is_multiple_of(3);
     if is_frozen {
@@ -212,7 +220,7 @@ pub(super) fn coordinator_follows_shard(test: Graded) {
         // Shard 1 stays frozen for a while, so that no group serves it.
         store.take_steps(4);
         store.heal();
-        store.sleep_ms(2_000);
+        store.wait_out_ms(2_000);
         store.take_over();
         if store.seed().is_multiple_of(2) {
             [X, Y].into_iter().for_each(|group| store.switch_off(group));

@@ -5,6 +5,7 @@ use std::time::Duration;
 use harness::{AGREED_WITHIN, FollowerLog, Graded, LEARNER_LAG_MAX, NO_ENTRY, Script, append, command, rule};
 use labraft::{Configuration, ServerId};
 
+use super::majorities::check_loses;
 use super::steps::{
     MOMENT, check_accepts, check_commits, check_needs, check_own_removal, check_refuses, check_refuses_now,
     commit_command, lead_after, only_reply, sent_uncommitted,
@@ -93,7 +94,7 @@ pub(crate) fn lagging_learner(test: Graded) {
 }
 
 /// A request for another change abandons a learner, and so does the end of the term. Its progress then counts for
-/// nothing.
+/// nothing, and nor does its vote.
 pub(crate) fn abandons_learner(test: Graded) {
     test.with_membership_script(6, 0..3, |script| {
         script.answer_appends_truthfully(&vec![FollowerLog::default(); 5]);
@@ -117,6 +118,12 @@ pub(crate) fn abandons_learner(test: Graded) {
         script.elect_after(term);
         check_learner_waits(script, 3, "S3 was its learner in an earlier term");
         check_stays_learner(script, three.with(5), 5);
+
+        script.end_rules();
+        let_catch_up(script);
+        script.depose();
+        script.forget();
+        check_loses(script, &[5]);
     });
 }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use harness::cases::{LONG_TIME, MANY, is_extreme};
 use harness::{
     AGREED_POLL, AGREED_WITHIN, Arrived, Graded, NO_ENTRY, SCRIPT_POLL, SILENCE_MAX, Script, append, command,
     entry_id, rule, vote_request_with,
@@ -42,6 +43,13 @@ pub(crate) fn latest_configuration(test: Graded) {
             four,
             "entry 4 has been overwritten, so the configuration in entry 3 applies",
         );
+        if is_extreme(script.world().seed()) {
+            script.replicate(1, append(30, 1, entry_id(4, 30), &[30; MANY], 3));
+            let why = format!("entry 3 is its last configuration entry, and {MANY} commands follow");
+            check_configuration(script, four, &why);
+            script.restart();
+            check_configuration(script, four, &why);
+        }
     });
 }
 
@@ -126,8 +134,10 @@ pub(crate) fn reads_count_voters(test: Graded) {
     test.with_membership_script(5, 0..3, |script| {
         lead_after(script, 0);
         check_reads(script, &[1]);
-        script.end_rules();
         let four = Configuration::new(0..4);
+        check_refuses_now(script, four, rule::LEARNER_CATCHES_UP, "it cannot hear from S3");
+        check_reads(script, &[1]);
+        script.end_rules();
         check_commits(script, check_accepts(script, four));
         check_reads(script, &[1, 3]);
         check_refuses_now(script, four.with(4), rule::LEARNER_CATCHES_UP, "it cannot hear from S4");
@@ -226,7 +236,7 @@ fn check_wins(script: &mut Script, peers: &'static [ServerId]) -> Term {
 }
 
 /// Checks that S0 does not win an election with the votes of `peers`.
-fn check_loses(script: &mut Script, peers: &'static [ServerId]) {
+pub(super) fn check_loses(script: &mut Script, peers: &'static [ServerId]) {
     let (term, voters) = (script.get_state().0, script.configuration());
     grant_only(script, peers);
     let is_over = |arrived: &Arrived| leads_from(arrived, term) || arrived.is_candidacy_after(term + 1);
@@ -249,7 +259,8 @@ fn check_loses(script: &mut Script, peers: &'static [ServerId]) {
 
 /// Checks that S0, which is in `term`, starts no election. `why` says why it is not a voter.
 fn check_waits(script: &mut Script, term: Term, why: &str) {
-    let requested = script.next_request(2 * LONG_SILENCE, |arrived| arrived.request.term() > term);
+    let span = if is_extreme(script.world().seed()) { LONG_TIME } else { 2 * LONG_SILENCE };
+    let requested = script.next_request(span, |arrived| arrived.request.term() > term);
     let (expected, seen) = (
         "S0 starts no election, because it is not a voter",
         format!("S0 started an election, although {why}"),

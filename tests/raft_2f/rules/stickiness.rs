@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use harness::cases::is_extreme;
 use harness::{Graded, NO_ENTRY, Script, append, entry_id, heartbeat, rule, snapshot, vote_request_with};
 use labraft::{Configuration, ServerId, Term};
 
-use super::steps::{LONG_SILENCE, change, lead_after, only_reply};
+use super::steps::{LONG_SILENCE, change, check_refuses_now, lead_after, only_reply};
 
 /// Shorter than any election timeout in use.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(30);
@@ -44,19 +45,34 @@ pub(crate) fn follower_is_sticky(test: Graded) {
     });
 }
 
-/// A leader ignores candidates too, but not once it has lost its majority: the others may need its vote.
+/// A leader ignores candidates too, but not once it has lost its majority: the others may need its vote. Its learner
+/// counts neither for nor against that majority.
 pub(crate) fn leader_is_sticky(test: Graded) {
     test.with_membership_script(6, 0..5, |script| {
         let term = lead_after(script, 0).term;
         only_reply(script, &[1, 2]);
-        for _ in 0..20 {
+        let add_learner = |script: &Script| {
+            check_refuses_now(
+                script,
+                Configuration::new(0..6),
+                rule::LEARNER_CATCHES_UP,
+                "it cannot hear from S5",
+            );
+        };
+        add_learner(script);
+        for _ in 0..if is_extreme(script.world().seed()) { 200 } else { 20 } {
             let pause = script.random().range(50..250);
             script.sleep(Duration::from_millis(pause));
             check_ignores(script, 5, term, "it was elected, and can still reach a majority");
         }
+        // A leader may have given up on a learner that was silent for so long.
+        add_learner(script);
         only_reply(script, &[1, 5]);
         script.sleep(LONG_SILENCE);
-        check_votes(script, "S0 has heard from at most one of the other four voters in that time");
+        check_votes(
+            script,
+            "S0 has heard from at most one of the other four voters in that time; S5 is a learner",
+        );
     });
 }
 

@@ -1,4 +1,4 @@
-//! Systematic preemption of one server: suspends a thread at each unlock and thread start of an episode, one per run.
+//! Systematic preemption of one server or client: suspends a thread at each unlock and thread start of an episode, one per run.
 //!
 //! A test repeats its episode for as long as that reaches a new preemption point. Points are identified, not
 //! numbered, so a polling thread adds a few of its own and displaces no other. Moving lines changes no verdict.
@@ -28,6 +28,9 @@ const REACTION: Duration = Duration::from_millis(3);
 /// Long enough for a few round trips, and well below any election timeout.
 pub const BRIEFLY: Duration = Duration::from_millis(50);
 
+/// Longer than a client's timeout for one call, so that the client goes on without the suspended thread.
+pub const BEYOND_A_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// A message to the server: its kind and, for a reply, whether it is positive.
 pub type Input = (&'static str, Option<bool>);
 
@@ -47,9 +50,10 @@ enum Thread {
     Called(ThreadRole),
 }
 
-/// Suspends the threads of S0.
+/// Suspends the threads of one node.
 pub struct Preemptions {
     context: Context,
+    node: NodeId,
     /// The kinds of requests to a service, if only its threads are suspended.
     service: Option<Vec<&'static str>>,
     /// The points that have been tried in the current case, each with the number of visits that preceded it.
@@ -67,12 +71,21 @@ struct Episode {
 }
 
 impl Preemptions {
-    /// Begins a test's race phase. Takes over the simulator's scheduling, so that an episode takes the same path each
+    /// Begins a test's race phase, on S0. Takes over the simulator's scheduling, so that an episode takes the same path each
     /// time.
     pub fn install(context: &Context, service: Option<Vec<&'static str>>) -> Rc<Preemptions> {
+        Preemptions::on(context, node_of(0), service)
+    }
+
+    /// Like [`Preemptions::install`], for the threads of a client or a controller.
+    pub fn on_client(context: &Context, node: NodeId) -> Rc<Preemptions> {
+        Preemptions::on(context, node, Some(Vec::new()))
+    }
+
+    fn on(context: &Context, node: NodeId, service: Option<Vec<&'static str>>) -> Rc<Preemptions> {
         context.outputs.is_in_races.store(true, Ordering::Relaxed);
         let (tried, episode) = Default::default();
-        let preemptions = Rc::new(Preemptions { context: context.clone(), service, tried, episode });
+        let preemptions = Rc::new(Preemptions { context: context.clone(), node, service, tried, episode });
         // The simulator owns the hooks, so they must not own the simulator.
         let weak = Rc::downgrade(&preemptions);
         let hook = move |node, line| weak.upgrade()?.visit(node, line);
@@ -129,7 +142,7 @@ impl Preemptions {
     /// Returns for how long the running thread is suspended, if at all.
     fn visit(&self, node: NodeId, line: &'static Location<'static>) -> Option<Duration> {
         let episode = &mut *self.episode.borrow_mut();
-        let span = episode.armed.filter(|_| node == node_of(0))?;
+        let span = episode.armed.filter(|_| node == self.node)?;
         let now = self.context.world().now();
         let latest = episode.inputs.split_last().filter(|((at, _), _)| now - *at <= REACTION);
         let cause =

@@ -16,6 +16,7 @@ mod timeline;
 
 // Fake servers, scripted peers and generated inputs.
 #[doc(hidden)]
+mod aging;
 pub mod decoder;
 mod fake_servers;
 mod keys;

@@ -1,9 +1,13 @@
-//! Runs the races of a service on a shard server, and lets one age.
+//! Runs the races of a service on a shard server, and those of a client or a controller.
 
+use harness_core::cases;
+use harness_core::preemptions::{BEYOND_A_TIMEOUT, BRIEFLY, Preemptions};
 use harness_kv::{Register, ServiceScript};
+use labrpc::NodeId;
 use labshard::{Action, Content, ExecuteArgs, InstallArgs, Outcome, SHARDS, ShardId};
 
-use crate::script::{GroupScript, append_to, put_to};
+use crate::ShardCluster;
+use crate::script::{append_to, put_to};
 
 /// The shard whose writes only fill the log.
 const SPARE: ShardId = SHARDS - 1;
@@ -53,14 +57,22 @@ pub fn enumerate_races(script: &mut ServiceScript) {
     script.enumerate_races_of::<ShardRegister>();
 }
 
-impl GroupScript<'_> {
-    /// Like [`ServiceScript::age`], with a new key of `shard` for each write.
-    pub fn age_with(&self, shard: ShardId) -> String {
-        self.age(|client| {
-            let key = (0..)
-                .map(|suffix| format!("{client:x}.{suffix}"))
-                .find(|key| labshard::shard_of(key) == shard);
-            ExecuteArgs { key: key.expect("the range is endless"), ..put_to(shard, "x", client, 1) }
-        })
+impl ShardCluster {
+    /// On one seed in twenty, repeats `episode` while each thread of the client or controller on `node` is preempted in
+    /// turn. An episode makes several calls, so that a thread of one call can resume during a later one.
+    pub fn enumerate_races(&self, node: NodeId, name: &str, episode: impl Fn()) {
+        let context = &self.call_log.context;
+        for spans in cases::share(context, [[BRIEFLY / 5, BRIEFLY, BEYOND_A_TIMEOUT]]) {
+            let preemptions = Preemptions::on_client(context, node);
+            for span in spans {
+                preemptions.enumerate(&format!("{name} for {span:?}"), || {
+                    preemptions.arm(span);
+                    episode();
+                    let is_suspended = preemptions.await_suspension(BRIEFLY, || true);
+                    preemptions.await_resumption();
+                    is_suspended
+                });
+            }
+        }
     }
 }

@@ -55,6 +55,8 @@ rules! {
             .about(SERVICE);
     ATTEMPTS_DROPPED = performance("a group discards the prepared attempts of a deleted shard", "handout 4F")
         .owned_by(&["4f::restart_keeps_transactions"]).about(SERVICE);
+    RESOLVED_DROPPED = performance("of a client's resolved attempts, a shard keeps only the highest number", "handout 4F")
+        .owned_by(&["4f::snapshot_replaces_state"]).about(SERVICE);
 
     // Coordinators.
     ALL_VOTE_YES =

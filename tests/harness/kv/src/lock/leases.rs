@@ -5,7 +5,7 @@ use std::time::Duration;
 use harness_core::cases::swept_delay;
 use harness_core::rule;
 use labkv::Token;
-use labrpc::Leg;
+use labrpc::{Effect, Kinds, Leg, LinkRule, Links};
 
 use super::{POLL, Program, Programs};
 
@@ -52,6 +52,26 @@ impl Programs<'_> {
                 ),
             );
         }
+    }
+
+    /// The requests of `waiter` are delayed for most of a lease, and `holder` acquires the lock just before they arrive.
+    /// That lease has only just begun, however long ago the get was sent. The lock must be free, and is left free.
+    pub fn delay_poll(&mut self, holder: usize, waiter: usize) {
+        let lease = self.lease();
+        // The waiter may still be finishing its last release.
+        self.sleep(lease / 10);
+        let links = Links::From(self.node(waiter));
+        let hold = LinkRule { links, kinds: Kinds::All, leg: Some(Leg::Request), effect: Effect::Hold };
+        let hold = self.kv.servers.add_rule(hold);
+        let waiting = self.begin_acquire(waiter);
+        self.sleep(lease * 3 / 4);
+        self.acquire(holder);
+        self.kv.servers.remove_rule(hold);
+        self.deliver_held(waiter);
+        self.check_keeps(holder, lease / 2, rule::EACH_HOLDER_COUNTS);
+        self.release(holder);
+        self.wait(&waiting);
+        self.release(waiter);
     }
 
     /// The holder's ID, if the stored record has the skeleton's format, this token, and no renewal.

@@ -10,6 +10,7 @@ mod leases;
 mod nemesis;
 mod nonblocking;
 mod program;
+mod races;
 mod resource;
 mod settings;
 mod workload;

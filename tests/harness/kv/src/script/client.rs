@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use harness_core::limits::{ANSWER_WITHIN, OPERATION_WITHIN};
 use harness_core::rule::{self, Rule};
-use harness_core::{Context, Observers, names, node_of};
+use harness_core::{Context, Observers, cases, names, node_of};
 use kv_adapter::ClientHandle;
 use labkv::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
 use labraft::ServerId;
@@ -47,7 +47,7 @@ pub struct Tried {
 
 /// The student's clients, connected to scripted servers.
 pub struct ClientScript {
-    context: Context,
+    pub(super) context: Context,
     servers: usize,
     fakes: Arc<Mutex<FakeServers>>,
     clients: Vec<(NodeId, Slot)>,
@@ -109,6 +109,10 @@ impl ClientScript {
         number
     }
 
+    pub(super) fn node(&self, client: ClientNumber) -> NodeId {
+        self.clients[client].0
+    }
+
     /// Sets how each server responds from now on. `answers[0]` is for S0.
     pub fn answer(&self, answers: &[Answer]) {
         self.context.world().clear_rules();
@@ -131,6 +135,15 @@ impl ClientScript {
     /// Makes all servers reject the next `requests` requests, as if no leader had been elected yet.
     pub fn refuse_next(&self, requests: usize) {
         self.fakes.lock().refusals = requests;
+    }
+
+    /// On one seed in ten, begins an outage of two minutes, and returns true.
+    pub fn begin_long_outage(&self) -> bool {
+        let is_extreme = cases::is_extreme(self.seed());
+        if is_extreme {
+            self.begin_outage(cases::LONG_TIME, self.seed() % 20 < 10);
+        }
+        is_extreme
     }
 
     /// Makes all servers reject every request for `span`. If they are `silent`, their replies are lost as well.
@@ -313,7 +326,7 @@ impl ClientScript {
     }
 
     /// The requests to write `value`, in arrival order.
-    fn tried(&self, value: &str) -> Vec<Tried> {
+    pub(super) fn tried(&self, value: &str) -> Vec<Tried> {
         self.fakes.lock().tried.iter().filter(|tried| tried.value == value).cloned().collect()
     }
 

@@ -5,6 +5,7 @@
 
 mod aging;
 mod client;
+mod client_races;
 mod compaction;
 mod entries;
 mod failover;

@@ -70,6 +70,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
     "3d" {
         SWAPS_THE_EXPECTED: "the reply contains the new value, or the value is read after it was replaced";
         REPEATED_SWAP: "the session does not cache the swap's reply, or swaps are not deduplicated";
+        OLD_REPLIES_DROPPED: "the cached replies are keyed by sequence number, and none is removed";
         STATE_SURVIVES: "a cached reply is missing from the snapshot, is not installed with it, or is changed by a duplicate";
         REPEATED_SWAP: "the snapshot contains the sequence numbers, but not the cached replies";
         SWAPS_THE_EXPECTED:
@@ -81,7 +82,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         EACH_HOLDER_COUNTS, LOCK_IS_KEPT, ONE_HOLDER, RELEASES_ITS_OWN:
             "the record is written with a put instead of a swap; or the renewal thread is late or has exited; or a waiter does not restart its timer when the record changes; or two handles have the same ID; or the renewal thread of an earlier acquisition clears the state";
         EACH_HOLDER_COUNTS:
-            "a waiter waits for less than `lease`, or does not restart its timer when the record changes";
+            "a waiter waits for less than `lease`, or does not restart its timer when the record changes; or it notes the time before its get, not after it";
         HELD_BY_ONE:
             "`is_held` returns a flag; or it times the lease from the reply, or allows the full lease period; or the lease is renewed with a put; or `release` clears the state only after its swap";
         HELD_BY_ONE: "`acquire` updates the state before its swap has succeeded";

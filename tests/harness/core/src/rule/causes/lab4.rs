@@ -78,6 +78,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         SHARDS_IN_SNAPSHOT: "the snapshot omits the configuration numbers of deleted shards";
         STATE_SURVIVES: "part of a shard's state is missing from its data or from the snapshot, or an older copy is kept";
         CONTENT_DROPPED: "Delete marks the shard as absent, but keeps its data";
+        SNAPSHOT_IS_SMALL: "the state machine keeps old requests, their tags or their replies";
     }
     "4d" {
         VOTE_IS_EVALUATED:
@@ -127,6 +128,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         LOCK_HOLDER_IS_NAMED: "`lock_holder` overlooks keys that are only read, or looks in the wrong shard";
     }
     "4f" {
+        RESOLVED_DROPPED: "the shard keeps the ID of every resolved attempt, or the attempt itself";
         ONE_OWNER: "a request checks only that the shard's data is present, or a Resolve skips the check";
         ONE_OWNER: "a request is executed for an absent shard";
         TRANSACTIONS_MOVE:
