@@ -357,6 +357,8 @@ pub(super) fn retries_after_conflict(test: Graded) {
 
 /// While a lock on one shard blocks a transaction, another client changes what it has read on the other.
 fn write_between_attempts(store: &mut ShardCluster, client: &Client, locked: ShardId) {
+    // A coordinator may resolve after it has returned.
+    store.check_resolved(client);
     let holder = store.leave_in_doubt(&[locked]);
     // Otherwise, a client that has the recovery of 4E would abort the holder.
     store.hold::<DecideArgs>(client);
