@@ -137,7 +137,9 @@ impl Attempts {
         let (mut resolved, mut missing) = (BTreeSet::<ShardId>::new(), None);
         for attempt in self.of(node).filter(|attempt| !attempt.is_one_phase) {
             resolved.extend(attempt.resolved.keys());
-            let mut asked = attempt.requests.iter().map(|request| request.shard);
+            // A Decide locks nothing.
+            let prepares = attempt.requests.iter().filter(|request| request.phase == Phase::Prepare);
+            let mut asked = prepares.map(|request| request.shard);
             let shard = asked.find(|shard| attempt.has_locks_on(*shard) || !resolved.contains(shard));
             missing = shard.map(|shard| (attempt.id, shard)).or(missing);
         }
