@@ -92,16 +92,16 @@ pub(super) fn repeated_swap(test: Graded) {
 }
 
 fn check_old_replies_dropped(script: &ServiceScript) {
-    let swap = |number: u64| {
+    let swap = |client, number: u64| {
         // Two of three swaps succeed.
         let (expected, new) = [("b", ""), ("", "b"), ("a", "c")][number as usize % 3];
-        script.ask(&swap_of(10, number, "s", expected, new));
+        script.ask(&swap_of(client, number, "s", expected, new));
     };
-    // 3B charges a service that keeps every kind of request.
-    if let Some(growth) = script.snapshot_growth(swap)
-        && script.snapshot_growth(|number| script.ask(&put_of(11, number, "s", "a"))).is_none()
+    // 3B charges a service that keeps every kind of request. The swaps run again, so that the report ends with them.
+    if script.snapshot_growth(|number| swap(10, number)).is_some()
+        && script.snapshot_growth(|number| script.ask(&put_of(11, number, "s", ""))).is_none()
     {
-        script.fail_growth(rule::OLD_REPLIES_DROPPED, "one swap", growth);
+        script.check_keeps_no_history(rule::OLD_REPLIES_DROPPED, "one swap", |number| swap(12, number));
     }
 }
 

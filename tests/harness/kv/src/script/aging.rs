@@ -64,9 +64,16 @@ impl ServiceScript {
     /// On one seed in ten, checks that the snapshot does not grow with requests that leave the state as large as it was.
     /// `round` sends some of them, and gets a number from 1; `what` names them. The limit must be 1,000 bytes.
     pub fn check_keeps_no_history(&self, rule: Rule, what: &str, round: impl Fn(u64)) {
-        if let Some(growth) = self.snapshot_growth(round) {
-            self.fail_growth(rule, what, growth);
-        }
+        let Some([before, after]) = self.snapshot_growth(round) else { return };
+        self.raft.expect(
+            rule,
+            format_args!("the snapshot grows by at most {GROWTH_MAX} bytes"),
+            false,
+            format_args!(
+                "the snapshot keeps growing: from {before} to {after} bytes, during {ROUNDS} rounds of {what}.\n\
+                 They came from one client, and added no key."
+            ),
+        );
     }
 
     /// The sizes of the snapshot before and after many rounds, if it has grown with them. Only one seed in ten tries.
@@ -92,18 +99,5 @@ impl ServiceScript {
         self.probe("snapshot measured after hundreds of requests");
         let after = self.raft.disk_snapshot().len();
         (after > before + GROWTH_MAX).then_some([before, after])
-    }
-
-    /// Reports the result of [`ServiceScript::snapshot_growth`].
-    pub fn fail_growth(&self, rule: Rule, what: &str, [before, after]: [usize; 2]) {
-        self.raft.expect(
-            rule,
-            format_args!("the snapshot grows by at most {GROWTH_MAX} bytes"),
-            false,
-            format_args!(
-                "the snapshot keeps growing: from {before} to {after} bytes, during {ROUNDS} rounds of {what}.\n\
-                 They came from one client, and added no key."
-            ),
-        );
     }
 }

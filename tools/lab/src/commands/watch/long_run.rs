@@ -8,7 +8,7 @@ use std::time::Duration;
 use labgrading::{SeedRange, Test};
 
 /// The time of all long runs after one save. They use one core, which leaves a margin to three CPU minutes.
-pub(super) const TIME_LIMIT: Duration = Duration::from_secs(175);
+pub(super) const TIME_LIMIT: Duration = Duration::from_secs(170);
 
 /// The number of seeds after which a test waits until all have had as many.
 const MANY_SEEDS: u64 = 1000;

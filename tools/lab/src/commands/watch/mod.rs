@@ -3,7 +3,7 @@
 //! The main loop polls the files (`files.rs`), and takes keys, signals and results from one queue (`events.rs`).
 //! `guide/` decides what to run and what to show, and `scheduler.rs` starts and cancels the rounds of grading
 //! (`round.rs`), and the long runs between them (`long_run.rs`).
-//! `session.rs` handles the keys (`keys.rs`), and `job.rs` runs the commands that they start.
+//! `session/` handles the keys (`keys.rs`), and `job.rs` runs the commands that they start.
 //! Between events, the loop only checks the files' metadata (`stamps.rs`), and reuses the last frame.
 //! Without a terminal, each result is appended to the output instead.
 
