@@ -24,8 +24,9 @@ pub fn find_todos(code: &str) -> Vec<(usize, Option<&str>)> {
 
 /// The functions in `code` that contain a `todo!` whose message starts with `prefix`.
 pub(crate) fn stubs<'a>(code: &'a str, prefix: &str) -> Vec<&'a str> {
-    let tokens = tokens(code);
     let opening = format!("\"{prefix}");
+    // Most stages have none, and this runs after every save.
+    let tokens = if code.contains(&opening) { tokens(code) } else { Vec::new() };
     let mut functions = Vec::new();
     for index in positions(&tokens, &["todo", "!"]) {
         if tokens.get(index + 3).is_some_and(|message| message.text.starts_with(&opening)) {

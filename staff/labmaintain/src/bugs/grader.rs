@@ -124,7 +124,7 @@ impl Grader<'_> {
             replay_suffix,
         };
         match subject {
-            Subject::Bug(bug) if habit.is_some() => {
+            Subject::Bug(bug) if habit.is_some() && self.options.ranges.is_none() => {
                 self.grade_with_habit(bug, &builder(replay_suffix(&bug.id)))
             }
             Subject::Bug(bug) => {

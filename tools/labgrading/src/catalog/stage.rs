@@ -43,17 +43,16 @@ impl Stage {
     /// if there is no such requirement. `contract` is the lab's `lib.rs`, where those functions have a `todo!` by default.
     pub fn is_defined_in(&self, files: &[&str], contract: &str) -> Option<bool> {
         let name = self.id.to_uppercase();
-        let mut found = Vec::new();
-        for function in scan::stubs(contract, &name) {
-            found.push(files.iter().any(|code| scan::implements(code, function)));
-        }
-        for (flag, is_in) in FLAGS {
-            if self.requires.iter().any(|required| required.flag == flag && required.todo.starts_with(&name))
-            {
-                found.push(files.iter().any(|code| is_in(code)));
-            }
-        }
-        found.into_iter().max()
+        let functions = scan::stubs(contract, &name);
+        let mut flags = FLAGS.to_vec();
+        flags.retain(|(flag, _)| {
+            self.requires.iter().any(|required| required.flag == *flag && required.todo.starts_with(&name))
+        });
+        let defines = |code: &&str| {
+            functions.iter().any(|function| code.contains(function) && scan::implements(code, function))
+                || flags.iter().any(|(_, is_in)| is_in(code))
+        };
+        (!functions.is_empty() || !flags.is_empty()).then(|| files.iter().any(defines))
     }
 }
 
