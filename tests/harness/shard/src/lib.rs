@@ -15,8 +15,8 @@ mod sequence_numbers;
 mod timeline;
 
 // Fake servers, scripted peers and generated inputs.
-#[doc(hidden)]
 mod aging;
+#[doc(hidden)]
 pub mod decoder;
 mod fake_servers;
 mod keys;

@@ -128,7 +128,6 @@ pub(super) const CAUSES: &[Cause] = causes! {
         LOCK_HOLDER_IS_NAMED: "`lock_holder` overlooks keys that are only read, or looks in the wrong shard";
     }
     "4f" {
-        RESOLVED_DROPPED: "the shard keeps the ID of every resolved attempt, or the attempt itself";
         ONE_OWNER: "a request checks only that the shard's data is present, or a Resolve skips the check";
         ONE_OWNER: "a request is executed for an absent shard";
         TRANSACTIONS_MOVE:
@@ -140,5 +139,6 @@ pub(super) const CAUSES: &[Cause] = causes! {
         FIRST_PROPOSAL_WINS: "a frozen shard recorded a decision, or a migration or restart lost one";
         RESOLVED_BEFORE_NEXT, ATTEMPT_IS_RESOLVED: "the coordinator treats `NotHere` as an acknowledgement";
         TRANSACTION_RETURNS: "a retry loop rereads the configuration log only after `NotHere`, or never";
+        RESOLVED_DROPPED: "the shard keeps the ID of every resolved attempt, or the attempt itself";
     }
 };
