@@ -205,7 +205,7 @@ pub(super) fn content_leaves_disk(test: Graded) {
             "shard 1 is deleted, but S0's next snapshot still contains its value \"moved away\"",
         );
         group.install(1, 3, &Content::default());
-        group.check_keeps_no_history(rule::SNAPSHOT_IS_SMALL, "a write, a get and a migration", |round| {
+        group.check_keeps_no_history(rule::HISTORY_DROPPED, "a write, a get and a migration", |round| {
             let write = if round.is_multiple_of(2) { put_to } else { append_to };
             group.execute(&write(1, "a", 0xc2, 2 * round - 1));
             group.execute(&ExecuteArgs { action: Action::Get, ..put_to(1, "", 0xc2, 2 * round) });

@@ -336,10 +336,13 @@ fn an_applied_answer_is_remembered() {
     apply(kit, &["2d"]);
     let said = apply(kit, &["3b"]);
     assert!(!said.contains("edited") && !said.contains("Your versions"), "{said}");
-    expect(kit, &["answer"], 0, "// The answer to task 1 of 4A");
+    assert_eq!(said.contains("cargo lab cluster"), cfg!(unix), "{said}");
+    expect(kit, &["answer"], 2, "no task is under way");
     assert!(apply(kit, &["2a"]).contains("these finished stages: 2B, 2C, 2D."));
     expect(kit, &["answer"], 0, "// The answer to task 1 of 2B");
-    for next in ["4A", "3A", "2A"] {
+    expect(kit, &["answer", "--undo"], 0, "Restored your files");
+    expect(kit, &["answer"], 2, "no task is under way");
+    for next in ["3A", "2A"] {
         expect(kit, &["answer", "--undo"], 0, "Restored your files");
         expect(kit, &["answer"], 0, &format!("// The answer to task 1 of {next}"));
     }

@@ -44,11 +44,6 @@ impl Choice {
         self.set_aside.iter().any(|aside| includes(stage, aside))
     }
 
-    #[cfg(test)]
-    pub(crate) fn of_stage(id: &str) -> Choice {
-        Choice::default().with_stage(Some(id))
-    }
-
     pub(crate) fn read(kit: &Kit) -> Result<Choice, Error> {
         disk::read_state(&kit.root().join(FILE))
     }
@@ -65,6 +60,12 @@ impl Choice {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl Choice {
+        pub(crate) fn of_stage(id: &str) -> Choice {
+            Choice::default().with_stage(Some(id))
+        }
+    }
 
     /// The file is from commit 4a79b50d.
     #[test]

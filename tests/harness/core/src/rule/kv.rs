@@ -117,7 +117,7 @@ rules! {
         .owned_by(&["3a::basic", "4a::unreliable"]).about(SERVICE);
     SNAPSHOT_IS_SMALL =
         performance("a snapshot contains only the current data and each client's last operation", "")
-            .owned_by(&["3b::snapshot_size", "4c::content_leaves_disk"]).about(SERVICE);
+            .owned_by(&["3b::snapshot_size"]).about(SERVICE);
     OLD_REPLIES_DROPPED = performance("a session keeps only the reply to its client's last swap", "handout 3D")
         .owned_by(&["3d::repeated_swap"]).about(SERVICE);
 

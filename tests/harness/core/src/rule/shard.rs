@@ -61,6 +61,8 @@ rules! {
     OTHER_SHARDS_STAY = safety("a migration does not affect other shards", "handout 4B").about(SERVICE);
     CONTENT_DROPPED = performance("a group discards the data of a deleted shard", "contract of `delete`")
         .owned_by(&["4c::content_leaves_disk"]).about(SERVICE);
+    HISTORY_DROPPED = performance("a snapshot holds the current state, not the history of requests", "handout 4C")
+        .owned_by(&["4c::content_leaves_disk"]).about(SERVICE);
     DELETED_IS_NOT_RETURNED =
         contract("after Delete, a group no longer returns the shard's data", "contract of `delete`")
             .owned_by(&["4b::deletes_one_shard"]).about(SERVICE);

@@ -78,7 +78,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         SHARDS_IN_SNAPSHOT: "the snapshot omits the configuration numbers of deleted shards";
         STATE_SURVIVES: "part of a shard's state is missing from its data or from the snapshot, or an older copy is kept";
         CONTENT_DROPPED: "Delete marks the shard as absent, but keeps its data";
-        SNAPSHOT_IS_SMALL: "the state machine keeps old requests, their tags or their replies";
+        HISTORY_DROPPED: "the state machine keeps old requests, their tags or their replies";
     }
     "4d" {
         VOTE_IS_EVALUATED:
