@@ -9,7 +9,6 @@ mod log;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use harness::cases;
 use harness::{Answer, Graded, RequestCase, Sent, ServiceScript, Tried, append_of, get_of, put_of, rule};
 
 /// The client tries each server in turn, moving on if it is rejected or gets no reply, until a server executes the
