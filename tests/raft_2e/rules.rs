@@ -71,21 +71,18 @@ fn restart_alone(script: &mut Script) {
 
 /// Reads from the new leader S0 until it has committed an entry. Earlier leaders have committed up to `committed`.
 fn check_new_leader(script: &Script, committed: usize) {
-    let check = |index: Option<usize>| {
+    let check = |index: Option<usize>, why: &str| {
         script.expect(
             rule::READ_NEEDS_OWN_TERM,
             format_args!(
                 "S0's `read_index` returns an error, or at least {committed}: that entry was committed in an earlier term"
             ),
             index.is_none_or(|index| index >= committed),
-            format_args!(
-                "S0's `read_index` returned {}, although S0 has committed nothing in its own term",
-                index.unwrap_or(0)
-            ),
+            format_args!("S0's `read_index` returned {}, although {why}", index.unwrap_or(0)),
         );
     };
     for _ in 0..3 {
-        check(script.read_index());
+        check(script.read_index(), "S0 has committed nothing in its own term");
         script.sleep(Duration::from_millis(40));
     }
     // It is not enough that the log has an entry of this term.
@@ -94,7 +91,12 @@ fn check_new_leader(script: &Script, committed: usize) {
     let read = script.begin_read();
     script.sleep(Duration::from_millis(5));
     (1..script.servers()).for_each(|peer| script.stop_holding(peer));
-    check(script.wait_read(&read));
+    // By the time that this read returns, S0 may have committed its own entry.
+    let mut why = format!("entry {committed} was committed in an earlier term");
+    if script.servers() > 1 {
+        why += ".\nWhen the read began, S0 had no acknowledgement of an entry of its own term.";
+    }
+    check(script.wait_read(&read), &why);
     script.wait_applied(committed + 1);
     check_index(script, committed + 1);
 }
@@ -132,7 +134,7 @@ pub(super) fn old_answers(test: Graded) {
         script.sleep(Duration::from_millis(5));
         script.release_held();
         let index = script.wait_read(&read);
-        check_unconfirmed(script, index, "every reply it received was sent before the read began");
+        check_unconfirmed(script, index, "every reply was to a request from before the read began");
         late_replies::sweep(script);
     });
 }
@@ -261,9 +263,8 @@ fn check_asks(script: &Script) {
     let reached = servers / 2;
     (reached..servers).for_each(|peer| script.silence(peer));
     script.sleep(LEASES_ARE_OVER);
-    let why = format!(
-        "for more than a second, S0 has heard from at most {reached} of {servers} servers, including itself"
-    );
+    let why =
+        format!("for a second, S0 has heard from at most {reached} of {servers} servers, including itself");
     check_unconfirmed(script, script.read_index(), &why);
 }
 
@@ -284,10 +285,7 @@ fn check_reads_promptly(script: &mut Script) {
         rule::EACH_READ_SOON,
         format_args!("S0's `read_index` returns within {limit} ms"),
         script.wait_until(EACH_WITHIN, Duration::from_millis(2), || !reads.iter().any(Read::is_running)),
-        format_args!(
-            "S0's `read_index` is still waiting after {limit} ms, although both followers reply.\nDoes a read wait \
-             for the next heartbeat, for example if it arrives while a request is in flight?"
-        ),
+        format_args!("S0's `read_index` is still waiting after {limit} ms, although both followers reply"),
     );
 }
 
@@ -318,10 +316,6 @@ fn check_unconfirmed(script: &Script, index: Option<usize>, why: &str) {
         rule::READ_NEEDS_MAJORITY,
         format_args!("S0's `read_index` returns an error: {why}"),
         index.is_none(),
-        format_args!(
-            "S0's `read_index` returned {}, although {why}.\nAnother leader may have committed more entries \
-             by now",
-            index.unwrap_or(0)
-        ),
+        format_args!("S0's `read_index` returned {}, although {why}", index.unwrap_or(0)),
     );
 }

@@ -157,9 +157,7 @@ fn let_catch_up(script: &Script) {
         rule::REFUSED_CHANGE_IS_DROPPED,
         format_args!("S0 keeps the configuration {before} until it is asked again"),
         after == before,
-        format_args!(
-            "S0 changed to {after} by itself, although every call of `change_configuration` had failed"
-        ),
+        format_args!("S0 changed to {after} by itself, although the last `change_configuration` had failed"),
     );
 }
 
@@ -172,7 +170,7 @@ fn check_stays_learner(script: &mut Script, new: Configuration, learner: ServerI
         script.fail(
             rule::CHANGE_IS_ACCEPTED,
             format_args!("S0 sends its log to the learner S{learner}"),
-            format_args!("S0 was asked to add S{learner}, but has sent it nothing"),
+            format_args!("S0 was asked to add S{learner}, but has sent it nothing since"),
         );
     }
 }

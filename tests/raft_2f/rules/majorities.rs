@@ -65,7 +65,7 @@ pub(crate) fn votes_for_any_candidate(test: Graded) {
                 reply.vote_granted,
                 format_args!(
                     "S0 denied its vote, although S{candidate}'s log is longer, and S0 has never heard from a \
-                     leader.\nS0's configuration lacks {who}, but S{candidate} may have a newer one."
+                     leader.\nS0's configuration lacks {who}."
                 ),
             );
         }
@@ -244,7 +244,11 @@ pub(super) fn check_loses(script: &mut Script, peers: &'static [ServerId]) {
         script.fail(
             rule::STANDS_WITHOUT_LEADER,
             "S0 keeps starting elections, because it is a voter and has no leader",
-            format_args!("S0 has not requested votes in two terms within {} s", SILENCE_MAX.as_secs()),
+            format_args!(
+                "S0 has requested no votes after term {} within {} s",
+                term + 1,
+                SILENCE_MAX.as_secs()
+            ),
         );
     };
     let won = arrived.request.term();
@@ -280,7 +284,8 @@ fn check_reads(script: &Script, peers: &[ServerId]) {
             rule::VOTERS_SUFFICE.judging(&"read_index"),
             "S0's `read_index` returns an index",
             format_args!(
-                "S0's `read_index` returned only errors for {} s, although {} is a majority of the voters {}",
+                "S0's `read_index` returned only errors for {} s, although {} is a majority of the voters.\n\
+                 Its `configuration` returns {}.",
                 AGREED_WITHIN.as_secs(),
                 Configuration::new(peers.iter().copied()).with(0),
                 script.configuration()

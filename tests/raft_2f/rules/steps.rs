@@ -63,7 +63,8 @@ pub(super) fn check_commits(script: &Script, entry: EntryId) {
             rule::VOTERS_SUFFICE.after(rule::Input::Acknowledgement),
             format_args!("S0 commits entry {}", entry.index),
             format_args!(
-                "S0 has not applied entry {} after {} s, although it can reach a majority of the voters {}",
+                "S0 has not applied entry {} after {} s, although it can reach a majority of the voters.\n\
+                 Its `configuration` returns {}.",
                 entry.index,
                 AGREED_WITHIN.as_secs(),
                 script.configuration()
@@ -107,7 +108,7 @@ pub(super) fn check_accepts(script: &Script, new: Configuration) -> EntryId {
             format_args!("S0 accepts the change to {new}"),
             format_args!(
                 "S0's `change_configuration` still returns {error:?} after {} s, although S0 has committed an entry \
-                 in its term, and every earlier change{learner}",
+                 in its term, and every change in its log{learner}",
                 AGREED_WITHIN.as_secs()
             ),
         )
@@ -150,8 +151,7 @@ pub(super) fn check_own_removal(script: &mut Script, removed: ServerId, last: En
             rule::OWN_REMOVAL,
             format_args!("S0 does not send entry {} to S{removed} before it is committed", last.index),
             format_args!(
-                "S0 sent S{removed} its own uncommitted removal, but S0 itself starts no election with such an entry.\n\
-                 If only S{removed} had received it, the others might need a vote that S{removed} would deny."
+                "S0 sent S{removed} its own uncommitted removal, but S0 itself starts no election with such an entry"
             ),
         );
     }
