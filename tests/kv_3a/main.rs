@@ -302,11 +302,8 @@ fn index_taken(test: Graded) {
         let [of_old, reader, of_new] = [(); 3].map(|()| kv.new_client());
         kv.explain(
             "
-This test isolates a leader. The leader accepts an operation and waits for the
-index that `start` returned. Then a new leader's entry is applied at that
-index. Reaching the index is therefore not enough: check that the applied
-entry is yours. If it is not, the operation was not executed, and a value read
-at that point may miss writes that have already completed.",
+This test isolates a leader with two clients, which begin an append and a get.
+A third client appends through the other servers. Then the old leader rejoins.",
         );
         for _ in 0..3 {
             let leader = cut_leader_off(kv, &[of_old, reader], of_new);
@@ -340,11 +337,9 @@ fn leads_again(test: Graded) {
         let [of_old, reader, of_new] = [(); 3].map(|()| kv.new_client());
         kv.explain(
             "
-This test isolates a leader. The leader accepts an operation, and its handler
-stalls. Meanwhile a new leader overwrites the entry at the index that `start`
-returned, and the original leader is later re-elected. The index has been
-applied and the server is leader, but neither proves that your entry
-was applied. Compare the term, or the entry applied at that index.",
+This test isolates a leader with two clients, which begin an append and a get,
+and stalls its handlers. A third client appends through the other servers. Then
+the old leader rejoins, and the test favours it in the next election.",
         );
         for _ in 0..4 {
             let leader = cut_leader_off(kv, &[of_old, reader], of_new);

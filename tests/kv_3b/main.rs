@@ -139,10 +139,8 @@ fn retry_after_snapshot(test: Graded) {
     test.with_service(3, LIMIT, |kv| {
         kv.explain(
             "
-In this test, the service executes an append and a get, but the replies are
-lost. A snapshot covers both entries, all servers restart from it, and the
-clients retry. Each client's last operation and its result are part of the
-service's state, so a snapshot must contain both.",
+This test drops the replies to an append and a get, while another client writes
+enough for a snapshot. It then restarts all servers, and ends the fault.",
         );
         let [writer, reader, other] = [(); 3].map(|()| kv.new_client());
         for _ in 0..3 {
@@ -171,10 +169,9 @@ fn retry_after_install(test: Graded) {
     test.with_service(3, LIMIT, |kv| {
         kv.explain(
             "
-In this test, the service executes an append while one server is isolated, and
-the reply is lost. The isolated server later receives a snapshot and becomes
-leader, and the client retries the append there. An installed snapshot replaces
-the whole state: the data, and the sessions that record executed operations.",
+This test isolates a follower, and drops the replies to an append while
+another client writes enough for a snapshot. It then reconnects that follower,
+favours it in the next election, and directs the append's retries to it.",
         );
         let (deaf, other) = (kv.new_client(), kv.new_client());
         for _ in 0..2 {

@@ -88,8 +88,7 @@ fn overlap_gets(script: &ServiceScript) {
             rule::OPERATION_NEEDS_MAJORITY,
             "S0 does not reply Ok to the second get: the other servers may have a new leader and newer values by now",
             format_args!(
-                "S0 replied {value:?} to a get that arrived after S0 had been isolated for {} s.\nDid it share \
-                 the `read_index` call of an earlier get?",
+                "S0 replied {value:?} to a get that arrived after S0 had been isolated for {} s",
                 ISOLATED.as_secs()
             ),
         );
