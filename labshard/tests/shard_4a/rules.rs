@@ -32,7 +32,7 @@ pub(super) fn same_division_again(test: Graded) {
             let last = last.map_or("None".into(), |last| format!("`{last}`"));
             store.expect(
                 rule::SAME_DIVISION,
-                "the same result; the iteration order of a `HashMap` or `HashSet` is not deterministic",
+                "the same result",
                 again == next,
                 format_args!("divide({last}, {among:?}) returned `{next}`, and then `{again}`"),
             );

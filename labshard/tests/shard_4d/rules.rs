@@ -341,14 +341,17 @@ pub(super) fn retries_after_conflict(test: Graded) {
         store.resolve(holder, shard, Abort);
         let id =
             store.wait_attempt(&client, &call, |attempt| attempt.count_votes(&Vote::Stale) > STALE_VOTES_MAX);
-        let seen = "the coordinator keeps sending Prepare for an attempt that it has aborted";
+        let stale = store.attempt(id).count_votes(&Vote::Stale);
+        let seen = format!(
+            "the coordinator keeps sending Prepare for {id:?}, which got the vote Stale {stale} times"
+        );
         store.reject_request::<PrepareArgs>(rule::NEW_ATTEMPT_NUMBER, &client);
         store.expect_of(
             &[id],
             rule::NEW_ATTEMPT_NUMBER,
             "a new attempt number after each abort",
             call.is_over(),
-            seen,
+            &seen,
         );
         _ = store.wait(call);
         write_between_attempts(store, &client, shard);
@@ -444,7 +447,7 @@ pub(super) fn no_circular_wait(test: Graded) {
         });
         let waiting = Vec::from_iter(waiting.into_iter().flatten());
         let seen = "the coordinator kept its lock on \"k1\" for 3 s while \"k5\" was locked, and later the other way \
-                    round.\nTwo such coordinators would wait for each other.";
+                    round";
         store.expect_of(
             &waiting,
             rule::NO_DEADLOCK,
