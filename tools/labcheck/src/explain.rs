@@ -31,8 +31,12 @@ pub(crate) fn explain<'a>(
         let is_open = |op: &Op<'a>| op.response >= first.invocation && op.invocation <= second.response;
         !key.ops.iter().any(|op| can_make(op, second) && is_open(op))
     };
+    // If an earlier write explains the end of the value, a later one that only does the same proves nothing.
+    let is_from_future = |write: &&Op<'a>| {
+        last.precedes(write) && (found(last) == Some(write.value) || sources().all(|any| last.precedes(any)))
+    };
     match found(last) {
-        Some(_) if others.is_empty() => match sources().find(|write| last.precedes(write)) {
+        Some(_) if others.is_empty() => match sources().find(is_from_future) {
             Some(write) => Proof::FutureRead { get: last.id, write: write.id },
             None => Proof::NeverWritten { get: last.id, at: None },
         },
@@ -43,7 +47,7 @@ pub(crate) fn explain<'a>(
                 others: others.iter().map(|op| op.id).collect(),
                 last: last.id,
                 by_swap: last.is_write(),
-                in_order: matches!(others[..], [other] if other.precedes(last)),
+                in_order: matches!(others[..], [other] if other.precedes(last) && !can_make(other, last)),
                 is_overlap: matches!(others[..], [other] if !other.is_write()
                     && !other.precedes(last)
                     && is_closed(other, last)

@@ -72,6 +72,17 @@ pub fn check_kv_within(history: &KvHistory, limits: Limits) -> KvVerdict {
 }
 
 impl KvWitness {
+    /// The headline of the report, such as `STALE READ`. It is the name of the anomaly, unless that would claim more than
+    /// this witness proves.
+    pub fn name(&self) -> &'static str {
+        self.proof.name()
+    }
+
+    /// Says in a clause what this witness proves, such as `an append took effect more than once`.
+    pub fn summary(&self) -> &'static str {
+        self.proof.summary()
+    }
+
     /// Returns the offending operation, if the anomaly identifies one: the stale read or the lost write.
     pub fn culprit(&self) -> Option<OpId> {
         self.proof.culprit()

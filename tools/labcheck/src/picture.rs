@@ -4,6 +4,7 @@ use crate::dispatch::Objects;
 use crate::history::{KvHistory, OpId};
 use crate::key_history::KeyHistory;
 use crate::kv::{Store, split};
+use crate::report::text::GAP;
 use crate::search::longest_orders;
 use crate::swaps::Swaps;
 
@@ -51,9 +52,9 @@ pub(crate) fn without_middle(value: &str) -> String {
     if letters.len() <= VALUE_MAX {
         return value.to_owned();
     }
-    let half = VALUE_MAX / 2 - 1;
+    let half = (VALUE_MAX - GAP.chars().count()) / 2;
     let (start, end) = (&letters[..half], &letters[letters.len() - half..]);
-    start.iter().chain(&['.', '.']).chain(end).collect()
+    start.iter().copied().chain(GAP.chars()).chain(end.iter().copied()).collect()
 }
 
 #[cfg(test)]
@@ -90,6 +91,6 @@ mod tests {
         }
         let orders = explain_kv(&history);
         assert_eq!(orders.iter().map(|order| order.operations.len()).collect::<Vec<_>>(), [100, 100]);
-        assert_eq!(orders[0].values.last().map(String::len), Some(VALUE_MAX));
+        assert_eq!(orders[0].values.last(), Some(&format!("{0}[…]{0}", "z".repeat(28))));
     }
 }

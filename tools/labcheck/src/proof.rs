@@ -23,7 +23,8 @@ pub enum Anomaly {
     Disagreement,
     /// An append took effect, was overwritten by a put, and took effect again.
     ExecutedAgain,
-    /// A get missed a write that had been acknowledged, or observed by another get, before the get was invoked.
+    /// A get returned a value that the other operations rule out. Usually, it missed a write that had been acknowledged,
+    /// or observed by another get, before it was invoked. [`KvWitness::name`](crate::KvWitness::name) tells them apart.
     StaleRead,
     /// A get observed a write that was invoked only after the get completed.
     FutureRead,
@@ -35,7 +36,7 @@ pub enum Anomaly {
     Interleaved,
     /// A compare-and-set succeeded although the register did not hold the expected value.
     WrongCas,
-    /// A swap took effect but did not return the value it replaced.
+    /// A swap reported a mismatch, but a get or a swap returned its new value.
     DeniedSwap,
     /// A swap succeeded although the key did not hold the expected value.
     WrongSwap,
@@ -97,8 +98,10 @@ pub(crate) enum Proof {
     /// `others` prove that `last` returned a value that was already overwritten or not yet written. If `last` is a
     /// swap, it also replaced that value.
     ///
-    /// If `in_order` is set, `others` is a single operation that completed before `last` was invoked. If `is_overlap`
-    /// is set, `others` is a concurrent read, and no write that could produce either value overlapped the two reads.
+    /// If `in_order` is set, `others` is a single operation that completed before `last` was invoked, and cannot have
+    /// written its value. If `is_overlap` is set, `others` is a concurrent read, and no write that could produce either
+    /// value overlapped the two reads.
+    ///
     /// The remaining fields are writes of the value: the latest one before all these operations (`before`), one that
     /// was pending during them (`open`), and the first one after them (`after`).
     Gone {
@@ -129,7 +132,83 @@ pub(crate) enum Missed {
     Like(OpId),
 }
 
+impl Anomaly {
+    fn name(self) -> &'static str {
+        match self {
+            Anomaly::NeverWritten => "VALUE NEVER WRITTEN",
+            Anomaly::DuplicateAppend => "DUPLICATE APPEND",
+            Anomaly::PutInside => "PUT INSIDE A VALUE",
+            Anomaly::Disagreement => "GETS DISAGREE ON THE ORDER",
+            Anomaly::ExecutedAgain => "APPEND EXECUTED AGAIN AFTER A PUT",
+            Anomaly::StaleRead => "STALE READ",
+            Anomaly::FutureRead => "READ FROM THE FUTURE",
+            Anomaly::WriteOrder => "WRITES OUT OF ORDER",
+            Anomaly::LostWrite => "LOST WRITE",
+            Anomaly::Interleaved => "DIVERGENT VERSIONS",
+            Anomaly::WrongCas => "COMPARE-AND-SET SUCCEEDED ON A MISMATCH",
+            Anomaly::DeniedSwap => "SWAP RETURNED THE WRONG VALUE",
+            Anomaly::WrongSwap => "SWAP SAW AN IMPOSSIBLE VALUE",
+            Anomaly::NoOrder => "NO VALID ORDER",
+        }
+    }
+
+    /// Describes the anomaly in a clause that holds for every witness, such as `an append took effect more than once`.
+    /// [`KvWitness::summary`](crate::KvWitness::summary) may be more specific.
+    pub fn description(self) -> &'static str {
+        match self {
+            Anomaly::NeverWritten => "a read returned a value that was never written",
+            Anomaly::DuplicateAppend => "an append took effect more than once",
+            Anomaly::PutInside => "a read returned a put's value after other data",
+            Anomaly::Disagreement => "two gets disagree on which writes took effect, or in which order",
+            Anomaly::ExecutedAgain => "an append took effect both before and after a put",
+            Anomaly::StaleRead => "a read returned a value that the other operations rule out",
+            Anomaly::FutureRead => "a read returned data before it was written",
+            Anomaly::WriteOrder => "two writes took effect against their real-time order",
+            Anomaly::LostWrite => "a write was acknowledged, but a later read does not reflect it",
+            Anomaly::Interleaved => "reads show two versions of the key, and neither can come first",
+            Anomaly::WrongCas => "a compare-and-set succeeded on a value that the other operations rule out",
+            Anomaly::DeniedSwap => "a swap reported a mismatch, but its new value was observed",
+            Anomaly::WrongSwap => "a swap succeeded on a value that the other operations rule out",
+            Anomaly::NoOrder => "no order of the operations explains their results",
+        }
+    }
+}
+
 impl Proof {
+    /// The headline of a report: the anomaly's name, unless that would claim more than this proof shows.
+    pub(crate) fn name(&self) -> &'static str {
+        match self {
+            Proof::Gone { by_swap: false, .. } if !self.shows_stale_read() => "IMPOSSIBLE READ",
+            Proof::DeniedSwap { swap, get } if swap != get => "VALUE OF A FAILED SWAP",
+            _ => self.anomaly().name(),
+        }
+    }
+
+    /// Says in a clause what the proof shows.
+    pub(crate) fn summary(&self) -> &'static str {
+        match self {
+            Proof::Gone { .. } if self.shows_stale_read() => {
+                "a read returned a value that was already outdated"
+            }
+            _ if self.shows_stale_read() => {
+                "a read missed a write that took effect before the read was invoked"
+            }
+            Proof::Disagreement { lost: Some(_), .. } => {
+                "one get observed an acknowledged write, but another observed a different write in its place"
+            }
+            _ => self.anomaly().description(),
+        }
+    }
+
+    /// A search blames whichever operation completed last. Its value is known to be old only if an earlier operation
+    /// rules it out, and no write of it was still pending.
+    fn shows_stale_read(&self) -> bool {
+        match self {
+            Proof::Gone { by_swap, in_order, open, .. } => !by_swap && *in_order && open.is_none(),
+            _ => self.anomaly() == Anomaly::StaleRead,
+        }
+    }
+
     /// Classifies the violation.
     pub(crate) fn anomaly(&self) -> Anomaly {
         match self {
@@ -182,6 +261,17 @@ impl Proof {
         mentioned
     }
 
+    /// Returns the operations whose values the explanation may quote. Some of them get no line of their own.
+    pub(crate) fn quoted(&self) -> Vec<OpId> {
+        let mut quoted = self.mentioned();
+        match self {
+            Proof::OldEpoch { puts: (old, new), .. } => quoted.extend(old.iter().chain([new])),
+            Proof::MissesSeen { missed: Some(Missed::Like(write)), .. } => quoted.push(*write),
+            _ => {}
+        }
+        quoted
+    }
+
     /// Returns the operations in the proof, in invocation order.
     pub(crate) fn operations(&self) -> Vec<OpId> {
         let mut operations: Vec<OpId> = match self.clone() {
@@ -223,21 +313,6 @@ impl Proof {
 
 impl fmt::Display for Anomaly {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Anomaly::NeverWritten => "VALUE NEVER WRITTEN",
-            Anomaly::DuplicateAppend => "DUPLICATE APPEND",
-            Anomaly::PutInside => "PUT INSIDE A VALUE",
-            Anomaly::Disagreement => "GETS DISAGREE ON THE ORDER",
-            Anomaly::ExecutedAgain => "APPEND EXECUTED AGAIN AFTER A PUT",
-            Anomaly::StaleRead => "STALE READ",
-            Anomaly::FutureRead => "READ FROM THE FUTURE",
-            Anomaly::WriteOrder => "WRITES OUT OF ORDER",
-            Anomaly::LostWrite => "LOST WRITE",
-            Anomaly::Interleaved => "DIVERGENT VERSIONS",
-            Anomaly::WrongCas => "COMPARE-AND-SET SUCCEEDED ON A MISMATCH",
-            Anomaly::DeniedSwap => "SWAP RETURNED THE WRONG VALUE",
-            Anomaly::WrongSwap => "SWAP SAW AN IMPOSSIBLE VALUE",
-            Anomaly::NoOrder => "NO VALID ORDER",
-        })
+        formatter.write_str(self.name())
     }
 }

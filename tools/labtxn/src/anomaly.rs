@@ -66,7 +66,7 @@ impl Anomaly {
             Anomaly::MissedOwnAppend => ("internal", "own append missed"),
             Anomaly::PrematureOwnAppend => ("internal", "own append read too early"),
             Anomaly::ReorderedAppends => ("internal", "appends out of program order"),
-            Anomaly::LostAppend => ("lost-write", "lost append"),
+            Anomaly::LostAppend => ("lost-write", "lost or late append"),
             Anomaly::AbortedRead => ("G1a", "aborted read"),
             Anomaly::IntermediateRead => ("G1b", "intermediate read"),
             Anomaly::WriteCycle => ("G0", "write cycle"),

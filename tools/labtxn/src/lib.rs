@@ -43,5 +43,5 @@ mod versions;
 pub use anomaly::Anomaly;
 pub use check::check;
 pub use history::{Operation, Status, Transaction};
-pub use sentences::shown;
+pub use sentences::{Names, shown};
 pub use verdict::{Dependency, Edge, Undecided, Verdict, Witness};

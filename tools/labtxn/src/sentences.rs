@@ -1,10 +1,11 @@
 //! Puts verdicts into words.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use labcheck::text::quoted;
 
-use crate::history::{OpId, Transaction};
+use crate::history::{OpId, Transaction, operations};
 use crate::verdict::{Fact, Undecided, Witness};
 
 /// The most columns that a key or an element takes up.
@@ -16,7 +17,7 @@ impl Witness {
     /// `history` is the one that was checked. `name` names a transaction by its index; it is also called for a
     /// transaction outside the cycle if that one's read proves the order of two appends.
     pub fn sentences(&self, history: &[Transaction], name: &dyn Fn(usize) -> String) -> Vec<String> {
-        let writer = Writer { history, name };
+        let writer = Writer { history, name, names: Names::new(history) };
         self.facts.iter().map(|fact| writer.sentence(*fact)).collect()
     }
 }
@@ -24,13 +25,14 @@ impl Witness {
 struct Writer<'a> {
     history: &'a [Transaction],
     name: &'a dyn Fn(usize) -> String,
+    names: Names<'a>,
 }
 
 impl Writer<'_> {
     fn sentence(&self, fact: Fact) -> String {
         let who = |id: OpId| (self.name)(id.transaction);
-        let key = |id: OpId| format!("key {}", shown(id.get(self.history).key()));
-        let at = |id: OpId, position: usize| shown(&id.get(self.history).elements()[position]);
+        let key = |id: OpId| format!("key {}", self.names.of(id.get(self.history).key()));
+        let at = |id: OpId, position: usize| self.names.of(&id.get(self.history).elements()[position]);
         let element = |id: OpId| at(id, 0);
         let appended = |id: OpId| format!("{} appended {} to {}", who(id), element(id), key(id));
         let read_key = |id: OpId| format!("{} read {}", who(id), key(id));
@@ -120,6 +122,39 @@ pub fn shown(text: &str) -> String {
     let inner = text.strip_prefix('"').and_then(|text| text.strip_suffix('"')).unwrap_or(text);
     let is_bare = inner.parse::<i128>().is_ok() || inner.strip_prefix(':').is_some_and(is_name);
     if is_bare && text.len() <= ROOM { text.to_owned() } else { quoted(text, ROOM) }
+}
+
+/// Formats the keys and elements of one history like [`shown`], but numbers those that would then read the same.
+#[derive(Clone, Debug)]
+pub struct Names<'a> {
+    /// The texts that share each shortened form, sorted.
+    alike: BTreeMap<String, Vec<&'a str>>,
+}
+
+impl<'a> Names<'a> {
+    /// Collects the long keys and elements of `history`.
+    pub fn new(history: &'a [Transaction]) -> Names<'a> {
+        let mut long = BTreeSet::new();
+        for (_, operation) in operations(history) {
+            let texts = operation.elements().iter().map(String::as_str).chain([operation.key()]);
+            long.extend(texts.filter(|text| text.escape_debug().count() + 2 > ROOM || text.contains('…')));
+        }
+        let mut alike = BTreeMap::<String, Vec<&str>>::new();
+        for text in long {
+            alike.entry(shown(text)).or_default().push(text);
+        }
+        Names { alike }
+    }
+
+    /// Formats a key or an element of the history.
+    pub fn of(&self, text: &str) -> String {
+        let short = shown(text);
+        let alike = self.alike.get(&short).filter(|alike| alike.len() > 1);
+        match alike.and_then(|alike| alike.binary_search(&text).ok()) {
+            Some(place) => format!("{short} (value {})", place + 1),
+            None => short,
+        }
+    }
 }
 
 impl fmt::Display for Undecided {

@@ -110,7 +110,11 @@ impl Source for Registers<'_> {
     }
 
     fn last_writes(&self) -> &'static str {
-        if self.0.expected.is_empty() { "write of that value" } else { "write or cas of that value" }
+        if self.0.expected.is_empty() {
+            "write of that value"
+        } else {
+            "write or successful cas of that value"
+        }
     }
 
     fn writes_in(&self, _: OpId) -> Option<Vec<OpId>> {

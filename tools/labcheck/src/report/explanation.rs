@@ -1,99 +1,12 @@
-//! The explanation in a report: what happened, why no linearization exists, and the usual cause.
+//! The explanation in a report of why no linearization exists.
+//!
+//! Each sentence must hold for every history that gets it. A history does not show causes, so none is suggested.
 //!
 //! Read `../proof.rs` first.
 
 use super::source::{Piece, Shown, Source};
 use crate::history::OpId;
-use crate::proof::{Anomaly, Missed, Proof};
-
-/// Summarizes the anomaly.
-pub(super) fn in_one_sentence(proof: &Proof) -> &'static str {
-    match proof {
-        Proof::Gone { by_swap: true, .. } => {
-            return "According to the replies, a swap saw an overwritten or unwritten value.";
-        }
-        Proof::Gone { before: Some(_), open: None, .. } => {
-            return "A read returned a value that had already been overwritten.";
-        }
-        Proof::Gone { after: Some(_), open: None, .. } => {
-            return "A read returned a value that had not been written yet.";
-        }
-        Proof::Gone { .. } => {
-            return "A read returned a value that was already overwritten or not yet written.";
-        }
-        Proof::Disagreement { lost: Some(_), .. } => {
-            return "One get observed an acknowledged write, but another observed a different write in its place.";
-        }
-        _ => {}
-    }
-    match proof.anomaly() {
-        Anomaly::NeverWritten => "A read returned a value that was never written.",
-        Anomaly::DuplicateAppend => "An append was invoked once but took effect twice.",
-        Anomaly::PutInside => "A put did not replace the old value.",
-        Anomaly::Disagreement => "Two gets disagree on which writes took effect, or in which order.",
-        Anomaly::ExecutedAgain => "An append was invoked once but took effect both before and after a put.",
-        Anomaly::StaleRead => "A read missed a write that took effect before the read was invoked.",
-        Anomaly::FutureRead => "A read returned a value before it was written.",
-        Anomaly::WriteOrder => {
-            "Two writes took effect in the wrong order: the first completed before the second was invoked."
-        }
-        Anomaly::LostWrite => "A write was acknowledged, but later operations do not reflect it.",
-        Anomaly::Interleaved => "The key diverged into two versions, each starting from a different write.",
-        Anomaly::WrongCas => "A compare-and-set succeeded, but the register did not hold the expected value.",
-        Anomaly::DeniedSwap => "A swap took effect but did not return the value it replaced.",
-        Anomaly::WrongSwap => "A swap succeeded, but the key did not hold the expected value.",
-        Anomaly::NoOrder => "No order of these operations explains what the clients observed.",
-    }
-}
-
-/// Returns the most common cause of the anomaly, worded to follow a colon.
-pub(super) fn usual_cause(proof: &Proof) -> &'static str {
-    if let Proof::Lost { is_stale_read: true, .. } = proof {
-        return "a server served a read from local state when it was not (or no longer) the leader, or \
-                before it had applied every committed entry. Or the write was acknowledged too early and then \
-                lost.";
-    }
-    match proof.anomaly() {
-        Anomaly::NeverWritten => {
-            "state was only partly restored, or a reply was matched to the wrong key or request."
-        }
-        Anomaly::DuplicateAppend | Anomaly::ExecutedAgain => {
-            "a client retried a request, and the servers did not detect the duplicate. Or they lost their \
-             session table in a restart or when restoring a snapshot."
-        }
-        Anomaly::PutInside => "a put was executed as an append, or two states were mixed.",
-        Anomaly::Disagreement => {
-            "two servers applied different operations at the same index, because an entry was applied \
-             before it was committed or because their logs differ. Or a retried request was executed twice. \
-             Or a server failed to restore all or part of a snapshot."
-        }
-        Anomaly::StaleRead => {
-            "a server served a read from local state when it was not (or no longer) the leader, or before \
-             it had applied every committed entry."
-        }
-        Anomaly::FutureRead => "replies were mixed up, or a write was executed before it was invoked.",
-        Anomaly::WriteOrder => {
-            "an old request was executed late, because the servers did not detect that it was a duplicate or \
-             had been delayed."
-        }
-        Anomaly::LostWrite => {
-            "a write was acknowledged before it was committed, and was lost when the leader changed."
-        }
-        Anomaly::Interleaved => "split brain: two servers acted as leader at once, each with its own state.",
-        Anomaly::WrongCas => {
-            "a server compared against stale state, or the same compare-and-set was executed twice."
-        }
-        Anomaly::DeniedSwap => {
-            "the client retried the request, and the swap was executed twice. The second execution returned the \
-             value written by the first."
-        }
-        Anomaly::WrongSwap => {
-            "a server compared the value before applying the swap's log entry, or the comparison and the write \
-             were not atomic."
-        }
-        Anomaly::NoOrder => "a server acted on stale state.",
-    }
-}
+use crate::proof::{Missed, Proof};
 
 /// Explains why no valid order exists, one sentence per element.
 pub(super) fn sentences(proof: &Proof, source: &impl Source) -> Vec<String> {
@@ -110,7 +23,7 @@ pub(super) fn sentences(proof: &Proof, source: &impl Source) -> Vec<String> {
             let mut sentences = disagreement(source, (*first, *second), (*shown_first, *shown_second));
             if let Some(lost) = lost {
                 let get = if *shown_first == Some(*lost) { second } else { first };
-                sentences.push(format!("{lost} completed before {get} was invoked, so it was lost."));
+                sentences.push(format!("{lost} completed before {get} was invoked, but {get} missed it."));
             }
             sentences
         }
@@ -128,8 +41,8 @@ pub(super) fn sentences(proof: &Proof, source: &impl Source) -> Vec<String> {
         }
         Proof::MissesSeen { first, get, missed } => misses_seen(source, *first, *get, *missed),
         Proof::FutureRead { get, write } => vec![
-            format!("{write} must come before {get}: {get} observed {}.", source.value(*write)),
-            returned_before(*get, *write),
+            format!("{get} returned {}, which no writes invoked by then produce.", source.found(*get)),
+            format!("{write} writes {}, but was invoked after {get} completed.", source.value(*write)),
         ],
         Proof::WriteOrder { first, second, get } => vec![
             returned_before(*first, *second),
@@ -152,7 +65,7 @@ pub(super) fn sentences(proof: &Proof, source: &impl Source) -> Vec<String> {
         Proof::DeniedSwap { swap, get } => denied_swap(source, *swap, *get),
         Proof::Gone { others, last, by_swap: true, .. } if is_rival(source, others, *last) => vec![
             format!("{} and {last} both replaced {}.", others[0], source.found(*last)),
-            "But only one of them can have succeeded: that value was not written again.".to_owned(),
+            "But only one can have succeeded: nothing could restore it in between.".to_owned(),
         ],
         Proof::Gone { in_order: true, .. } => gone(proof, source),
         Proof::Gone { others, last, is_overlap: true, .. } => overlap(source, others[0], *last),
@@ -171,12 +84,14 @@ fn denied_swap(source: &impl Source, swap: OpId, get: OpId) -> Vec<String> {
     let value = source.found(get);
     if swap == get {
         return vec![
-            format!("{swap} returned {value}, which only {swap} itself could have written by then."),
-            "So it was executed more than once and returned the result of a later execution.".to_owned(),
+            format!("{swap} returned {value}, its own new value, instead of the previous one."),
+            "No other writes invoked by then produce that value.".to_owned(),
         ];
     }
     vec![
-        format!("{get} returned {value}, which only {swap} could have written by then."),
+        format!(
+            "{get} returned {value}, the new value of {swap}. No other writes invoked by then produce it."
+        ),
         format!("But {swap} returned {}, which means that its comparison failed.", source.found(swap)),
     ]
 }
@@ -190,7 +105,8 @@ fn is_rival(source: &impl Source, others: &[OpId], last: OpId) -> bool {
 
 fn never_written(source: &impl Source, get: OpId, at: Option<usize>) -> Vec<String> {
     let mut sentences = vec![match at {
-        None | Some(0) => format!("No sequence of the writes produces the value that {get} returned."),
+        None => format!("The writes invoked by then cannot produce the value that {get} returned."),
+        Some(0) => format!("No sequence of the writes produces the value that {get} returned."),
         Some(at) => {
             format!(
                 "After the first {at} bytes, the value that {get} returned contains data that was never written."
@@ -247,13 +163,14 @@ fn disagreement(
          one must be a prefix of the other."
             .to_owned(),
     ];
-    if let (Some(one), Some(other)) = (shown_first, shown_second) {
-        sentences.push(format!(
+    sentences.push(match (shown_first, shown_second) {
+        (Some(one), Some(other)) => format!(
             "But where {first} observed {} ({one}), {second} observed {} ({other}).",
             source.value(one),
             source.value(other)
-        ));
-    }
+        ),
+        _ => format!("But that does not hold for the values of {first} and {second}."),
+    });
     sentences
 }
 
@@ -279,14 +196,14 @@ fn misses_seen(source: &impl Source, first: OpId, get: OpId, missed: Option<Miss
         }
         None => format!("{first} observed more writes than {get} did"),
     };
-    vec![
-        returned_before(first, get),
-        format!("{get} must come before {first}: {misses}."),
-        format!(
+    let no_put = match source.read(get) {
+        Some("") => "Only a put can remove data, but no put wrote the empty value.".to_owned(),
+        _ => format!(
             "Only a put can remove data, and the value then starts with that put's data. But {get}'s value starts like \
              {first}'s, and no second put wrote that prefix."
         ),
-    ]
+    };
+    vec![returned_before(first, get), format!("{get} must come before {first}: {misses}."), no_put]
 }
 
 /// Explains that `write` completed before `after` was invoked, yet `after` precedes every put and misses the write.
@@ -389,9 +306,11 @@ fn overlap(source: &impl Source, one: OpId, other: OpId) -> Vec<String> {
     ]
 }
 
-/// Describes how an operation fails if the state is wrong. Returns `None` for a write, which always succeeds.
+/// Describes how an operation fails if the state is wrong. Returns `None` for a write, which always succeeds, and for
+/// an operation without a response.
 fn impossible(source: &impl Source, id: OpId) -> Option<String> {
     let shown = source.show(id);
+    shown.response.as_ref()?;
     let Some(Piece::Plain(text)) = shown.text.first() else { return None };
     match text.split(['(', ' ']).next() {
         Some("get" | "read" | "swap") => Some(format!("{id} cannot return {}", source.found(id))),
@@ -410,9 +329,7 @@ fn whatever_the_order(source: &impl Source, others: &[OpId], last: OpId, wrong: 
         let again = match impossible(source, *other) {
             Some(wrong) => format!("If {last} comes first, {wrong}, for the same reason."),
             None => {
-                format!(
-                    "If {last} comes first, {wrong} either: no writes invoked by then produce that value."
-                )
+                format!("If {last} comes first, {wrong} either: the other writes cannot produce that value.")
             }
         };
         return vec![
@@ -437,8 +354,8 @@ fn whatever_the_order(source: &impl Source, others: &[OpId], last: OpId, wrong: 
     let mut sentences: Vec<String> =
         in_order.take(4).map(|(one, other)| returned_before(one.id, other.id)).collect();
     sentences.push(format!(
-        "There is no short proof. The checker tried every order of these operations that respects real time, with \
-         any concurrent operations in between. In each order, {wrong}."
+        "The checker tried every order of these operations that respects real time, with any concurrent operations \
+         in between. In each order that explains the others, {wrong}."
     ));
     sentences
 }

@@ -3,13 +3,15 @@
 //! Read `source.rs` first.
 
 use super::source::{Piece, Shown, Source};
-use super::text::{count, wrap, wrap_with};
+use super::text::{self, count, wrap, wrap_with};
 use super::{drawing, explanation};
 use crate::proof::Proof;
 use crate::verdict::Undecided;
 
 /// The maximum number of lines, unless the proof needs more operations.
 const LINES: usize = 25;
+/// An operation takes two lines rather than shorten a value to fewer columns than this.
+const VALUE_ROOM_MIN: usize = 24;
 /// The maximum number of operations that a report shows. Only a proof that could not be reduced has more.
 const MOST_OPERATIONS: usize = 32;
 
@@ -23,7 +25,7 @@ pub(crate) struct Page<'a> {
     pub(crate) proof: &'a Proof,
     /// Describes the longest linearizable prefix, if it is known.
     pub(crate) prefix: Vec<String>,
-    /// If set, replaces the usual cause in the report.
+    /// What the caller knows about the cause.
     pub(crate) background: Option<&'a Background>,
     /// The maximum number of columns.
     pub(crate) width: usize,
@@ -62,16 +64,14 @@ pub(crate) fn undecided(subject: &str, reason: &Undecided) -> String {
 impl Page<'_> {
     /// Assembles the report.
     pub(crate) fn text(&self, source: &impl Source) -> String {
-        let cause = match self.background {
-            Some(background) => format!("Likely cause: {}", background.cause),
-            None => format!("Usual cause: {}", explanation::usual_cause(self.proof)),
-        };
-        let cause = self.lines(&[cause, String::new()]);
+        let cause = self.background.map(|background| format!("Likely cause: {}", background.cause));
+        let cause = [self.lines(cause.as_slice()), vec![String::new()]].concat();
         let seen = self.background.map(|background| format!("Also seen: {}", background.seen));
         let also_seen = seen.map(|seen| self.lines(&[String::new(), seen])).unwrap_or_default();
         let Sections { verdict, operations, proof } = self.sections(source, cause.len() + also_seen.len());
+        let lines_max = self.lines_max(&operations);
         let mut lines = [verdict, cause, operations, vec![String::new()], proof, also_seen].concat();
-        lines.truncate(self.lines_max());
+        lines.truncate(lines_max);
         lines.join("\n") + "\n"
     }
 
@@ -106,14 +106,16 @@ impl Page<'_> {
 
     /// The sections without the prefix and the timeline, and the operations that they list.
     fn essentials(&self, source: &impl Source) -> (Sections, Vec<Shown>) {
-        let (anomaly, checked) = (self.proof.anomaly(), count(self.operations, "operation"));
+        let anomaly = self.proof.name();
+        let checked = count(self.operations, "operation");
         let verdict = self.lines(&[format!("{} is NOT linearizable: {anomaly} ({checked})", self.subject)]);
 
         let mut shown: Vec<Shown> = self.proof.mentioned().into_iter().map(|id| source.show(id)).collect();
         // A search may return more operations than a reader can follow. The latest ones show what went wrong.
         let hidden = shown.len().saturating_sub(MOST_OPERATIONS);
         shown.drain(..hidden);
-        let mut operations = self.lines(&[explanation::in_one_sentence(self.proof).to_owned()]);
+        let (initial, rest) = self.proof.summary().split_at(1);
+        let mut operations = self.lines(&[format!("{}{rest}.", initial.to_uppercase())]);
         if hidden > 0 {
             operations.push(format!("  ... and {} before these", count(hidden, "operation")));
         }
@@ -128,13 +130,13 @@ impl Page<'_> {
 
     fn room_for_proof(&self, verdict: &[String], operations: &[String]) -> usize {
         // A blank line precedes the proof.
-        self.lines_max().saturating_sub(verdict.len() + operations.len() + 1)
+        self.lines_max(operations).saturating_sub(verdict.len() + operations.len() + 1)
     }
 
     /// The maximum number of lines. Long proofs and narrow reports need more.
-    fn lines_max(&self) -> usize {
-        let shown = self.proof.mentioned().len().min(MOST_OPERATIONS);
-        LINES + shown.saturating_sub(4) + if self.width < 100 { 10 } else { 0 }
+    fn lines_max(&self, operations: &[String]) -> usize {
+        // The limit allows for the summary and four operations.
+        LINES + operations.len().saturating_sub(5) + if self.width < 100 { 10 } else { 0 }
     }
 
     fn lines(&self, texts: &[String]) -> Vec<String> {
@@ -142,7 +144,7 @@ impl Page<'_> {
     }
 }
 
-/// Adds one line per operation, aligned in columns.
+/// Adds one line per operation, aligned in columns. If that leaves too little room, its times follow on a second line.
 fn operation_lines(lines: &mut Vec<String>, shown: &[Shown], source: &impl Source, width: usize) {
     let returned = |op: &Shown| match &op.response {
         Some((_, label)) => format!("completed {label}"),
@@ -157,28 +159,45 @@ fn operation_lines(lines: &mut Vec<String>, shown: &[Shown], source: &impl Sourc
     // Two spaces before and between all columns, plus the words "client" and "invoked".
     let others = number + client + called + widest(&returned) + "client invoked ".len() + 10;
     let room = width.saturating_sub(others).max(20);
-    let texts: Vec<String> = shown.iter().map(|op| fit(&op.text, room, source)).collect();
-    let width = texts.iter().map(|text| text.chars().count()).max().unwrap_or_default();
-    for (op, text) in shown.iter().zip(texts) {
-        let line = format!(
-            "  {:<number$}  client {:<client$}  {text:<width$}  invoked {:<called$}  {}",
-            op.id.to_string(),
-            op.client,
-            op.invocation.1,
-            returned(op),
-        );
-        lines.push(line.trim_end().to_owned());
+    let needs_two_lines = |op: &Shown| share_of(&op.text, room) < VALUE_ROOM_MIN;
+    let one_line = |op: &Shown| if needs_two_lines(op) { String::new() } else { fit(&op.text, room, source) };
+    let text_width = widest(&one_line);
+    for op in shown {
+        let mut start = format!("  {:<number$}  client {:<client$}  ", op.id.to_string(), op.client);
+        if needs_two_lines(op) {
+            let indent = start.chars().count();
+            lines.push(start + &fit(&op.text, width.saturating_sub(indent), source));
+            start = " ".repeat(indent);
+        }
+        let times = format!("invoked {:<called$}  {}", op.invocation.1, returned(op));
+        lines.push(format!("{start}{:<text_width$}  {times}", one_line(op)));
     }
+}
+
+/// The most columns that one value may take up in a line of `room`; `usize::MAX` if all values fit. Short values leave
+/// the rest of their share to the longer ones.
+fn share_of(pieces: &[Piece], mut room: usize) -> usize {
+    let mut widths = Vec::new();
+    for piece in pieces {
+        match piece {
+            Piece::Plain(text) => room = room.saturating_sub(text.chars().count()),
+            Piece::Value(value) => widths.push(text::width(value) + 2),
+        }
+    }
+    widths.sort_unstable();
+    for (place, &width) in widths.iter().enumerate() {
+        let share = room / (widths.len() - place);
+        if width > share {
+            return share;
+        }
+        room -= width;
+    }
+    usize::MAX
 }
 
 /// Joins the pieces into one line. Values share the remaining width.
 fn fit(pieces: &[Piece], room: usize, source: &impl Source) -> String {
-    let plain = |piece: &Piece| match piece {
-        Piece::Plain(text) => text.chars().count(),
-        Piece::Value(_) => 0,
-    };
-    let values = pieces.iter().filter(|piece| matches!(piece, Piece::Value(_))).count().max(1);
-    let share = room.saturating_sub(pieces.iter().map(plain).sum()) / values;
+    let share = share_of(pieces, room);
     let show = |piece: &Piece| match piece {
         Piece::Plain(text) => text.clone(),
         Piece::Value(value) => source.quoted(value, share),

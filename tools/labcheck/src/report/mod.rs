@@ -4,10 +4,10 @@
 //! Read this file first, then `layout.rs`. The wording is in `explanation.rs`; the other files draw timelines and
 //! shorten text.
 //!
-//! A report is self-contained. It has at most 25 lines of up to 100 columns, or more lines if the proof has more than
-//! four operations. Reports on files are 80 columns wide. The parts always appear in the same order: the verdict, the
-//! cause, the operations in the proof, why no valid order exists, the longest linearizable prefix, and a timeline. As
-//! in Jepsen, an operation is "invoked" and "completes".
+//! A report is self-contained. It has at most 25 lines of up to 100 columns, or more lines if its operations need more
+//! than four. Reports on files are 80 columns wide. The parts always appear in the same order: the verdict, the
+//! operations in the proof, why no valid order exists, the longest linearizable prefix, and a timeline. As in Jepsen,
+//! an operation is "invoked" and "completes".
 
 mod drawing;
 mod explanation;
@@ -33,15 +33,15 @@ pub(crate) use values::Tokens;
 
 /// Formats the verdict that [`check_kv`](crate::check_kv) returned for `history`.
 ///
-/// The report is self-contained plain text: at most 25 lines of at most 100 columns, plus one line for each operation
-/// beyond four. Operations are numbered from 1 in invocation order. Events are identified by their labels (see
+/// The report is self-contained plain text: at most 25 lines of at most 100 columns, or more if the operations need over four
+/// lines. Operations are numbered from 1 in invocation order. Events are identified by their labels (see
 /// [`KvHistory::stamp`]) or, if unlabelled, by their numbers (`@17`). The witness must come from this history;
 /// otherwise the report is meaningless, but the function does not panic.
 pub fn report_kv(history: &KvHistory, verdict: &KvVerdict) -> String {
     report_kv_with(history, verdict, None)
 }
 
-/// Like [`report_kv`], but `background` replaces the usual cause.
+/// Like [`report_kv`], but adds what the caller knows about the cause.
 pub fn report_kv_with(history: &KvHistory, verdict: &KvVerdict, background: Option<&Background>) -> String {
     report_kv_in(history, verdict, background, 100)
 }
@@ -62,7 +62,7 @@ pub fn report_kv_in(
     }
 }
 
-/// Like [`report_kv_in`], but returns the sections separately and suggests no cause.
+/// Like [`report_kv_in`], but returns the sections separately.
 pub fn report_kv_sections(history: &KvHistory, witness: &KvWitness, width: usize) -> Sections {
     lay_out(history, witness, None, width, |page, source| page.sections(source, 0))
 }
@@ -99,7 +99,13 @@ fn lay_out<T>(
     let keys = kv::split(history);
     let empty = KeyHistory::default();
     let key = keys.iter().find(|(key, _)| *key == witness.key).map_or(&empty, |(_, key)| key);
-    let tokens = Tokens::new(&key.ops);
+    let mut tokens = Tokens::new(&key.ops);
+    for id in witness.proof.quoted() {
+        let written = history.get(id).and_then(|operation| operation.input.written()).map(String::as_str);
+        for value in [history.expected_by(id), written, history.found_by(id)].into_iter().flatten() {
+            tokens.note_shown(value);
+        }
+    }
     let page = Page {
         subject: match alias(&witness.key) {
             Some(alias) => format!("KV history of key {alias} = {}", quoted(&witness.key, 32)),
@@ -107,7 +113,7 @@ fn lay_out<T>(
         },
         operations: history.operations().filter(|operation| operation.key == witness.key).count(),
         proof: &witness.proof,
-        prefix: prefix::sentences(history, key, &tokens, |event| label(history, event)),
+        prefix: prefix::sentences(history, key, &mut tokens, |event| label(history, event)),
         background,
         width,
     };
@@ -181,6 +187,6 @@ impl Source for KvSource<'_> {
                 && operation.input.written().is_some_and(is_shown)
         });
         let id = OpId::at(failed?);
-        Some(format!("{} comes from {id}, but {id} failed, so it must not take effect.", self.value(id)))
+        Some(format!("It contains {}, the value of {id}, but {id} failed.", self.value(id)))
     }
 }

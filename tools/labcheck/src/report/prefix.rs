@@ -19,7 +19,7 @@ const TRIED_STATES: usize = 60;
 pub(super) fn sentences(
     history: &KvHistory,
     key: &KeyHistory<'_>,
-    tokens: &Tokens<'_>,
+    tokens: &mut Tokens<'_>,
     label: impl Fn(u64) -> String,
 ) -> Vec<String> {
     let longest = match key.has_swaps() {
@@ -28,6 +28,9 @@ pub(super) fn sentences(
     };
     let Some((end, mut sentences)) = longest else { return Vec::new() };
     let states = possible_states(history, &key.prefix(end), end);
+    for state in &states {
+        tokens.note_shown(state);
+    }
     if !states.is_empty() {
         let shown: Vec<String> = states.iter().map(|state| tokens.elided(state, 30)).collect();
         sentences.push(format!("Possible values at that point: {}", shown.join(" | ")));

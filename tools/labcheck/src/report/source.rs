@@ -17,7 +17,7 @@ pub(crate) trait Source {
     fn last_writes(&self) -> &'static str;
     /// Returns the writes that make up the value of a read, in order, if they are known.
     fn writes_in(&self, read: OpId) -> Option<Vec<OpId>>;
-    /// Suggests where a never-written value came from, if there is any evidence.
+    /// Names a failed write whose data a never-written value contains, if there is one.
     fn remark_on(&self, read: OpId) -> Option<String>;
 
     /// Returns the value that a read returned.

@@ -203,6 +203,24 @@ scripts! {
          1 ok
          2 get
          2 ok c";
+    concurrent_reads_are_not_called_stale: StaleRead [4, 5]
+        "1 put a
+         1 ok
+         1 put a
+         2 put b
+         1 ok
+         2 ok
+         1 get
+         2 get
+         1 ok a
+         2 ok b";
+    the_initial_value_is_not_called_unwritten: StaleRead [1, 2]
+        "1 put a
+         1 ok
+         2 get
+         2 ok
+         1 put -
+         1 ok";
     lost_write_at_the_start: LostWrite [1, 3]
         "1 append a;
          1 ok
@@ -247,7 +265,26 @@ fn long_values_are_shown_with_their_ends() {
 }
 
 #[test]
-fn a_background_replaces_the_usual_cause() {
+fn a_narrow_report_shows_short_values_in_full() {
+    let mut history = KvHistory::new();
+    history.stamp("10.000 s".into());
+    let append = history.invoke(0, "0", KvInput::Append("x 10 100 y".into()));
+    history.ok(append, None);
+    let get = history.invoke(1, "0", KvInput::Get);
+    history.ok(get, Some(String::new()));
+    let sections = labcheck::report_kv_sections(&history, check_kv(&history).witness().unwrap(), 78);
+    assert_snapshot!(sections.operations.join("\n"));
+}
+
+#[test]
+fn long_values_that_differ_in_the_middle_are_numbered() {
+    let long = |middle: &str| format!("{0}{middle}{0}", "0123456789".repeat(10));
+    let script = format!("1 put {0}\n 1 ok\n 1 put {1}\n 1 ok\n 2 get\n 2 ok {0}", long("a"), long("b"));
+    assert_snapshot!(report(&history(&script), Anomaly::StaleRead, &[1, 2, 3]));
+}
+
+#[test]
+fn only_a_background_suggests_a_cause() {
     let history = history("1 append a;\n 1 ok\n 2 append b;\n 2 ok\n 2 get\n 2 ok b;");
     let verdict = check_kv(&history);
     let culprit = verdict.witness().and_then(|witness| witness.culprit());
@@ -260,9 +297,9 @@ fn a_background_replaces_the_usual_cause() {
     };
     assert_eq!(report.lines().nth(1), Some("Likely cause: the client gave up."));
     assert!(report.ends_with("\n\nAlso seen: nobody answered #1.\n"), "{report}");
-    let usual = report_kv(&history, &verdict);
-    assert!(usual.lines().nth(1).is_some_and(|line| line.starts_with("Usual cause: ")), "{usual}");
-    assert_eq!(rest(&report), format!("{}\nAlso seen: nobody answered #1.\n", rest(&usual)));
+    let plain = report_kv(&history, &verdict);
+    assert!(!plain.contains("cause:"), "{plain}");
+    assert_eq!(rest(&report), format!("{}\nAlso seen: nobody answered #1.\n", rest(&plain)));
 }
 
 #[test]

@@ -96,3 +96,10 @@ fn elements_are_escaped_and_shortened() {
     let text = explained(&history(&format!("k\n+\u{1b}[2J{}end | k\n=", "é".repeat(100_000))));
     assert_snapshot!(text);
 }
+
+#[test]
+fn shortened_elements_that_differ_are_numbered() {
+    let ends = "0123456789".repeat(3);
+    let text = explained(&history(&format!("x+{ends}a{ends} y+1 x+{ends}b{ends} x=")));
+    assert!(text.contains("[…]7890123456789\" (value 2)"), "{text}");
+}

@@ -59,6 +59,15 @@ fn a_report_lists_the_transactions_that_its_proof_names() {
 }
 
 #[test]
+fn long_lists_that_differ_in_the_middle_are_numbered() {
+    let appends: String = (1..=10).map(|element| format!("[:append 7 {element}]")).collect();
+    let reads = "[:r 7 [1 2 3 4 5 6 7 8 9 10]] [:r 7 [1 2 3 4 6 5 7 8 9 10]]";
+    let report = checked(serial(&[("ok", &appends), ("ok", reads)]));
+    assert!(report.contains("[1 2 3 (4 more) 8 9 10]\n"), "{report}");
+    assert!(report.contains("[1 2 3 (4 more) 8 9 10] (variant 2)\n"), "{report}");
+}
+
+#[test]
 fn a_report_says_whether_real_time_is_needed() {
     let appends: String = (1..=20).map(|element| format!("[:append 7 {element}]")).collect();
     let elements: String = (1..=20).map(|element| format!("{element} ")).collect();

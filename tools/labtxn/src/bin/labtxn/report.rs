@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use labcheck::text::{count, wrap};
-use labtxn::{Anomaly, Dependency, Operation, Status, Undecided, Verdict, Witness, shown};
+use labtxn::{Anomaly, Dependency, Names, Operation, Status, Undecided, Verdict, Witness};
 
 use crate::elle::File;
 
@@ -98,12 +98,13 @@ fn unread_appends(file: &File, order: &[usize]) -> (usize, usize) {
 fn no_verdict(file: &File, undecided: &Undecided) -> Vec<String> {
     let mut lines = paragraph(&format!("History is UNDECIDED: {undecided}."));
     lines.push(String::new());
+    let mut listing = Listing::new(file);
     for index in BTreeSet::from(undecided.transactions) {
-        lines.extend(transaction(file, index, std::slice::from_ref(&undecided.key)));
+        lines.extend(listing.transaction(index, std::slice::from_ref(&undecided.key)));
     }
     lines.push(String::new());
     lines.extend(paragraph(
-        "The rest of the history shows no anomaly. For a verdict, append each element to a key at most once.",
+        "The checker found no anomaly. For a verdict, append each element to a key at most once.",
     ));
     lines
 }
@@ -123,7 +124,10 @@ fn invalid(file: &File, model: &str, witness: &Witness) -> Vec<String> {
         listed = witness.transactions[..=MOST_EDGES].iter().copied().collect();
     }
     let keys = witness.keys();
-    lines.extend(listed.into_iter().flat_map(|index| transaction(file, index, &keys)));
+    let mut listing = Listing::new(file);
+    for index in listed {
+        lines.extend(listing.transaction(index, &keys));
+    }
     lines.push(String::new());
     lines.push("Why no serial order exists:".to_owned());
     lines.extend(sentences.iter().take(MOST_EDGES).flat_map(|sentence| wrap(sentence, WIDTH, "  ")));
@@ -156,39 +160,68 @@ fn about_serializability(file: &mut File, witness: &Witness) -> String {
     }
 }
 
-/// Describes a transaction, with its operations on `keys`, which are sorted.
-fn transaction(file: &File, index: usize, keys: &[String]) -> Vec<String> {
-    let (transaction, origin) = (&file.history[index], &file.origins[index]);
-    let process = origin.process.map(|process| format!("process {process}  ")).unwrap_or_default();
-    let end = origin.end.map(|end| format!(" to {end}")).unwrap_or_default();
-    let status = match transaction.status {
-        Status::Committed => "committed",
-        Status::Aborted => "aborted",
-        Status::Unknown => "outcome unknown",
-    };
-    let heading = format!("{}  {process}{status}  {}{end}", name(index), origin.start);
-    let is_involved =
-        |operation: &&Operation| keys.binary_search_by(|key| key.as_str().cmp(operation.key())).is_ok();
-    let involved = transaction.operations.iter().filter(is_involved).take(MOST_OPERATIONS);
-    let mut operations: Vec<String> = involved.map(|each| operation(each, transaction.status)).collect();
-    let others = transaction.operations.len() - operations.len();
-    if others > 0 {
-        operations.push(format!("({} not shown)", count(others, "operation")));
-    }
-    let operations = operations.iter().flat_map(|operation| wrap(operation, WIDTH, "      "));
-    wrap(&heading, WIDTH, "  ").into_iter().chain(operations).collect()
+/// Formats the transactions of one report.
+struct Listing<'a> {
+    file: &'a File,
+    names: Names<'a>,
+    /// The long lists so far that share each shortened form.
+    lists: BTreeMap<String, Vec<&'a [String]>>,
 }
 
-fn operation(operation: &Operation, status: Status) -> String {
-    let joined = |elements: &[String]| elements.iter().map(|each| shown(each)).collect::<Vec<_>>().join(" ");
-    match operation {
-        Operation::Append { key, element } => format!("append({}, {})", shown(key), shown(element)),
-        Operation::Read { key, .. } if status != Status::Committed => format!("read({})", shown(key)),
-        Operation::Read { key, elements } if elements.len() > 3 * LIST_END => {
-            let (start, end) =
-                (joined(&elements[..LIST_END]), joined(&elements[elements.len() - LIST_END..]));
-            format!("read({}) -> [{start} … {end}] ({} elements)", shown(key), elements.len())
+impl<'a> Listing<'a> {
+    fn new(file: &'a File) -> Listing<'a> {
+        Listing { file, names: Names::new(&file.history), lists: BTreeMap::new() }
+    }
+
+    /// Describes a transaction, with its operations on `keys`, which are sorted.
+    fn transaction(&mut self, index: usize, keys: &[String]) -> Vec<String> {
+        let file = self.file;
+        let (transaction, origin) = (&file.history[index], &file.origins[index]);
+        let process = origin.process.map(|process| format!("process {process}  ")).unwrap_or_default();
+        let end = origin.end.map(|end| format!(" to {end}")).unwrap_or_default();
+        let status = match transaction.status {
+            Status::Committed => "committed",
+            Status::Aborted => "aborted",
+            Status::Unknown => "outcome unknown",
+        };
+        let heading = format!("{}  {process}{status}  {}{end}", name(index), origin.start);
+        let is_involved =
+            |operation: &&Operation| keys.binary_search_by(|key| key.as_str().cmp(operation.key())).is_ok();
+        let involved = transaction.operations.iter().filter(is_involved).take(MOST_OPERATIONS);
+        let mut operations: Vec<String> =
+            involved.map(|each| self.operation(each, transaction.status)).collect();
+        let others = transaction.operations.len() - operations.len();
+        if others > 0 {
+            operations.push(format!("({} not shown)", count(others, "operation")));
         }
-        Operation::Read { key, elements } => format!("read({}) -> [{}]", shown(key), joined(elements)),
+        let operations = operations.iter().flat_map(|operation| wrap(operation, WIDTH, "      "));
+        wrap(&heading, WIDTH, "  ").into_iter().chain(operations).collect()
+    }
+
+    fn operation(&mut self, operation: &'a Operation, status: Status) -> String {
+        let key = self.names.of(operation.key());
+        match operation {
+            Operation::Append { element, .. } => format!("append({key}, {})", self.names.of(element)),
+            Operation::Read { .. } if status != Status::Committed => format!("read({key})"),
+            Operation::Read { elements, .. } => format!("read({key}) -> {}", self.list(elements)),
+        }
+    }
+
+    /// Formats a list. A long one gets a number if it would read like a different one before it.
+    fn list(&mut self, elements: &'a [String]) -> String {
+        let joined =
+            |part: &[String]| part.iter().map(|each| self.names.of(each)).collect::<Vec<_>>().join(" ");
+        if elements.len() <= 3 * LIST_END {
+            return format!("[{}]", joined(elements));
+        }
+        let start = joined(&elements[..LIST_END]);
+        let end = joined(&elements[elements.len() - LIST_END..]);
+        let short = format!("[{start} ({} more) {end}]", elements.len() - 2 * LIST_END);
+        let alike = self.lists.entry(short.clone()).or_default();
+        let place = alike.iter().position(|list| *list == elements).unwrap_or(alike.len());
+        if place == alike.len() {
+            alike.push(elements);
+        }
+        if place == 0 { short } else { format!("{short} (variant {})", place + 1) }
     }
 }
