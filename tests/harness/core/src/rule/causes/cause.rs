@@ -8,7 +8,8 @@ pub(super) struct Cause {
     pub(super) rules: &'static [&'static Rule],
     /// What a run must have recorded for this cause to be possible.
     pub(super) conditions: &'static [Condition],
-    pub(super) text: &'static str,
+    /// Each is a cause by itself, and is shown without the rest of its row.
+    pub(super) alternatives: &'static [&'static str],
 }
 
 pub(super) enum Condition {

@@ -7,11 +7,13 @@ pub(super) const CAUSES: &[Cause] = causes! {
         READS_WHAT_WAS_WRITTEN:
             "a get was served from memory, or returned a value read before its entry was applied";
         EXECUTED_ONCE:
-            "there are no sessions; or the comparison misses an equal or a lower sequence number; or \
-             sessions are checked or updated only before `start`";
+            "there are no sessions"
+            | "the comparison misses an equal or a lower sequence number"
+            | "sessions are checked or updated only before `start`";
         EXECUTED_ONCE: "the client retries with a new sequence number";
         WRITES_STAY:
-            "the server replied Ok before the entry was applied, after a timeout, or for another entry at the same index; or two clients share an ID";
+            "the server replied Ok before the entry was applied, after a timeout, or for another entry at the same index"
+            | "two clients share an ID";
         LINEARIZABLE:
             "before task 5: a retried operation was executed twice; after task 5: execution depends on something outside the log";
         OPERATION_RETURNS, LEADER_ANSWERS [Blocked]:
@@ -34,20 +36,25 @@ pub(super) const CAUSES: &[Cause] = causes! {
     }
     "3b" {
         SNAPSHOT_AT_LIMIT:
-            "snapshots are never taken, or only on the leader, in a handler or after a write; or the limit is compared with the wrong quantity";
+            "snapshots are never taken, or only on the leader, in a handler or after a write"
+            | "the limit is compared with the wrong quantity"
+            | "entries from before a restart are not counted";
         SNAPSHOT_IS_SMALL:
             "the snapshot contains old operations or their replies, or one session per operation instead of one per client";
         SNAPSHOT_NOT_BEFORE_LIMIT:
-            "a snapshot is taken after every entry; or the limit is compared with the wrong quantity";
+            "a snapshot is taken after every entry"
+            | "the limit is compared with the wrong quantity";
         SNAPSHOT_FREES_LOG: "the snapshot is taken at an old index, so the log stays above the limit";
         ONE_SNAPSHOT_AT_A_TIME:
-            "snapshots are taken in the background, and each entry starts another until the first is saved";
+            "snapshots are taken in the background, and each entry starts another, because `log_bytes()` falls only once the first is saved";
         STATE_SURVIVES: "part of the state is missing from the snapshot, or is not replaced when a snapshot is installed";
         STATE_SURVIVES: "the state is changed by a handler, or only while a handler is waiting";
         EXECUTED_ONCE, SESSIONS_IN_SNAPSHOT:
             "the snapshot omits the sessions, or they are not restored on both restart and install";
         READS_WHAT_WAS_WRITTEN, WRITES_STAY:
-            "a snapshot is not loaded after a restart, or is merged into the old state; or its state and index do not match; or sessions differ between servers";
+            "a snapshot is not loaded after a restart, or is merged into the old state"
+            | "a snapshot's state and index do not match"
+            | "sessions differ between servers";
         OPERATION_RETURNS: "a handler is waiting at an index covered by a snapshot, and is never woken";
         NO_HOLE: "a bug in your Raft: see chapter 2D";
         NO_PANIC [DecodePanic]: "you decode an empty snapshot, or decode a different type from the one you encoded";
@@ -74,34 +81,55 @@ pub(super) const CAUSES: &[Cause] = causes! {
         STATE_SURVIVES: "a cached reply is missing from the snapshot, is not installed with it, or is changed by a duplicate";
         REPEATED_SWAP: "the snapshot contains the sequence numbers, but not the cached replies";
         SWAPS_THE_EXPECTED:
-            "the comparison happens in the handler, or the client implements the swap as a get and a put; or a key with an empty value is treated differently from a missing key";
+            "the comparison happens in the handler, or the client implements the swap as a get and a put"
+            | "a key with an empty value is treated differently from a missing key";
         REPEATED_SWAP, EXECUTED_ONCE:
             "a duplicate swap is executed again, or the client retries with a new sequence number";
     }
     "3e" {
-        EACH_HOLDER_COUNTS, LOCK_IS_KEPT, ONE_HOLDER, RELEASES_ITS_OWN:
-            "the record is written with a put instead of a swap; or the renewal thread is late or has exited; or a waiter does not restart its timer when the record changes; or two handles have the same ID; or the renewal thread of an earlier acquisition clears the state";
         EACH_HOLDER_COUNTS:
-            "a waiter waits for less than `lease`, or does not restart its timer when the record changes; or it notes the time before its get, not after it";
+            "a waiter waits for less than `lease`"
+            | "a waiter does not restart its timer when the record changes"
+            | "a waiter notes the time before its get, not after it";
+        LOCK_IS_KEPT:
+            "the renewal thread is late or has exited"
+            | "a handle that acquires again starts no renewal thread"
+            | "the renewal thread of an earlier acquisition clears the state";
+        LOCK_IS_KEPT, ONE_HOLDER, RELEASES_ITS_OWN:
+            "the record is written with a put instead of a swap"
+            | "two handles have the same ID"
+            | "a waiter takes over too early, or the holder renews too late";
         HELD_BY_ONE:
-            "`is_held` returns a flag; or it times the lease from the reply, or allows the full lease period; or the lease is renewed with a put; or `release` clears the state only after its swap";
+            "`is_held` returns a flag"
+            | "`is_held` times the lease from the reply, or allows the full lease period"
+            | "the lease is renewed with a put"
+            | "`release` clears the state only after its swap"
+            | "the other client took over too early";
         HELD_BY_ONE: "`acquire` updates the state before its swap has succeeded";
-        IS_HELD_RETURNS: "another thread holds the mutex during a store operation; or `is_held` queries the store";
+        IS_HELD_RETURNS:
+            "another thread holds the mutex during a store operation"
+            | "`is_held` queries the store";
         MAKE_RETURNS: "`make` queries the store";
         STORED_UNDER_ITS_NAME: "the record's key is not exactly `name`";
         HELD_BY_ONE:
             "the reply to a renewal arrived after `release`, and the renewal thread wrote the old state back";
         ACQUIRES_IN_TIME: "`acquire` does not check the clock after its swap";
         TOKENS_GROW:
-            "`release` deletes the record or resets its token; or the record is written with a put instead of a swap";
+            "`release` deletes the record or resets its token"
+            | "the record is written with a put instead of a swap"
+            | "two handles have the same ID";
         LOCK_IS_TAKEN:
-            "the expected value passed to `swap` is not the exact string that was read; or, after task 4, the renewal thread keeps running after `release`, or `release` gives up when it races with a renewal; or locks with different names share a key";
+            "the expected value passed to `swap` is not the exact string that was read"
+            | "the renewal thread of task 4 keeps running after `release`, or `release` gives up when it races with a renewal"
+            | "locks with different names share a key";
         LOCK_IS_TAKEN: "waiters never take over an expired lease, or restart their timer on every poll";
         RENEWED_SPARINGLY:
-            "the renewal thread from an earlier acquisition is still running; or it shares a client with `release`";
+            "the renewal thread from an earlier acquisition is still running"
+            | "the renewal thread shares a client with `release`";
         HERD_STAYS_CALM: "waiters swap without reading first, or all poll at the same moment";
         RELEASE_RETURNS:
-            "`release` and the renewal thread share a client; or `release` keeps retrying with the same expected record";
+            "`release` and the renewal thread share a client"
+            | "`release` keeps retrying with the same expected record";
         HOLDER_KNOWS: "renewals are sent, but do not extend the deadline that `is_held` checks";
         HOLDER_KNOWS: "`acquire` does not set the deadline that `is_held` checks";
         UPDATES_STAY: "the fencing check accepts every token; see task 6";

@@ -10,6 +10,9 @@ pub(super) const CAUSES: &[Cause] = causes! {
         ANSWERS_FOR_ITS_OWN: "replies are matched by index instead of by tag, or tags repeat after a restart";
         HANDLER_LETS_GO: "`apply_all` blocks while it sends a reply to a handler that has timed out";
         REFUSES_AT_ONCE: "`submit` waits for a reply although `start` has failed";
+        EACH_REQUEST_ANSWERED_SOON:
+            "a handler misses its wake-up and waits for its timeout"
+            | "a request stays in a queue until the next one arrives";
         ONE_OWNER: "a new group serves shards before they are installed";
         EXECUTED_ONCE, READS_WHAT_WAS_WRITTEN, WRITES_STAY:
             "only appends are deduplicated, but a late duplicate of a put overwrites later writes";
@@ -24,7 +27,8 @@ pub(super) const CAUSES: &[Cause] = causes! {
             "the client ignores a configuration until it is done, or one blocked shard blocks the whole group";
         LIST_READ_SELDOM: "the client does not cache the configuration";
         CLIENT_FINDS_GROUP, OWNER_SERVES:
-            "a handler replies `NotHere` from memory, so a restarted group logs nothing and never reapplies its log; or the client keeps asking an isolated former leader";
+            "a handler replies `NotHere` from memory, so a restarted group logs nothing and never reapplies its log"
+            | "the client keeps asking an isolated former leader";
     }
     "4b" {
         ONE_OWNER: "a frozen shard is still served, or a stale Install has resurrected the shard";
@@ -54,6 +58,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         OLD_COPY_DELETED, DONE_COMES_LAST: "a step is missing, or is not retried";
         RETURNS_WHEN_DONE: "`change` does not wait for its migrations to finish";
         MOVED_SOON: "the controller sleeps between steps, or the client sleeps too long after `NotHere`";
+        CLIENTS_DELAY_NOBODY: "a handler does not wake up as soon as its own request has been applied";
     }
     "4c" {
         ONE_CHANGE_AT_A_TIME: "`change` builds on a configuration that it has not finished";
@@ -71,7 +76,11 @@ pub(super) const CAUSES: &[Cause] = causes! {
             "`change` starts over although its own configuration is done, because a newer one has other groups";
         SNAPSHOT_AT_LIMIT: "`apply_all` does not call `make_snapshot_if_due`";
         SNAPSHOT_AT_LIMIT: "only the leader takes snapshots, or only a server with a waiting handler";
-        SNAPSHOT_AT_LIMIT: "`apply_all` checks the log size only after a request that changed the state";
+        SNAPSHOT_AT_LIMIT:
+            "`apply_all` checks the log size only after a request that changed the state, or does not count the entries from before a restart";
+        SNAPSHOT_FREES_LOG: "the snapshot is taken at an old index, so the log stays above the limit";
+        ONE_SNAPSHOT_AT_A_TIME:
+            "snapshots are taken in the background, and each entry starts another, because `log_bytes()` falls only once the first is saved";
         SHARDS_IN_SNAPSHOT: "the snapshot and its index are not read together, so a write is lost or applied twice";
         SHARDS_IN_SNAPSHOT: "an installed snapshot is merged into the state instead of replacing it";
         SHARDS_IN_SNAPSHOT: "the snapshot omits each shard's status";
@@ -98,6 +107,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         ATTEMPT_IS_RESOLVED: "Resolve is sent only once, or only to the shards that voted Yes";
         NO_DEADLOCK: "after a Locked vote, the coordinator repeats the Prepare instead of aborting";
         TRANSACTION_RETURNS: "an attempt was never resolved, or a late Prepare locked its keys again";
+        TRANSACTION_RETURNS_SOON: "the coordinator pauses between requests, or before its first attempt";
         STRICTLY_SERIALIZABLE: "keys that are only read are not locked";
         STRICTLY_SERIALIZABLE: "a get ignores a lock, or a commit misses a participant";
         STRICTLY_SERIALIZABLE: "locks are released before Resolve";

@@ -1,13 +1,14 @@
 //! The mistakes that usually violate each rule, by stage. The book's tables "Reading a failure" list the same ones.
 
-/// The table of a lab, in the order of its chapters' rows. A row's conditions follow its rules, in brackets.
+/// The table of a lab, in the order of its chapters' rows. A row's conditions follow its rules, in brackets. `|`
+/// separates its alternatives, which the chapter joins with "; or ".
 macro_rules! causes {
-    ($($stage:literal { $($($rule:ident),+ $([$($condition:ident),+])?: $text:literal;)* })*) => {
+    ($($stage:literal { $($($rule:ident),+ $([$($condition:ident),+])?: $($text:literal)|+;)* })*) => {
         &[$($(Cause {
             stage: $stage,
             rules: &[$(&crate::rule::$rule),+],
             conditions: &[$($(super::cause::Condition::$condition),+)?],
-            text: $text,
+            alternatives: &[$($text),+],
         },)*)*]
     };
 }
@@ -31,7 +32,7 @@ impl Rule {
         let rows =
             all().filter(|cause| cause.stage == stage && cause.rules.iter().any(|rule| rule.id == self.id));
         let possible = rows.filter(|cause| cause.conditions.iter().all(|condition| condition.holds(facts)));
-        possible.map(|cause| cause.text).collect()
+        possible.flat_map(|cause| cause.alternatives).copied().collect()
     }
 }
 
@@ -51,8 +52,16 @@ mod tests {
             let page = read(&rules_page).or_else(|_| read(&stage.chapter)).unwrap();
             let table = page.lines().skip_while(|line| !line.ends_with("| usual cause |")).skip(2);
             let listed = table.map_while(|row| Some(row.strip_suffix(" |")?.rsplit_once(" | ")?.1));
-            let expected = all().filter(|cause| cause.stage == stage.id).map(|cause| cause.text);
-            assert_eq!(Vec::from_iter(listed), Vec::from_iter(expected), "stage {}", stage.id);
+            let rows = all().filter(|cause| cause.stage == stage.id);
+            let expected: Vec<String> = rows.map(|cause| cause.alternatives.join("; or ")).collect();
+            assert_eq!(listed.collect::<Vec<&str>>(), expected, "stage {}", stage.id);
+        }
+    }
+
+    #[test]
+    fn each_alternative_is_a_statement_of_its_own() {
+        for text in all().flat_map(|cause| cause.alternatives) {
+            assert!(!text.contains("; or") && !text.contains('?'), "{text}");
         }
     }
 
@@ -76,9 +85,15 @@ mod tests {
                 Facts { is_self_deadlock: true, ..decode },
                 &["`make_snapshot_if_due`"],
             ),
-            (rule::EXECUTED_ONCE, "3a", nothing, &["there are no sessions", "the client retries"]),
+            (
+                rule::EXECUTED_ONCE,
+                "3a",
+                nothing,
+                &["there are no sessions", "the comparison", "sessions are checked", "the client retries"],
+            ),
             (rule::EXECUTED_ONCE, "3b", nothing, &["the snapshot omits"]),
             (rule::READ_NEEDS_MAJORITY, "2e", nothing, &["the leader skips", "stale replies"]),
+            (rule::EACH_HOLDER_COUNTS, "3e", nothing, &["a waiter", "a waiter", "a waiter"]),
             (rule::safety("a course's own rule about a vote", ""), "2a", nothing, &[]),
         ] {
             let causes = rule.usual_causes(stage, facts);
