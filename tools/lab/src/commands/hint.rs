@@ -21,6 +21,9 @@ use crate::terminal::{self, fitted, put};
 /// The file that records how many hints have been shown.
 const SHOWN: &str = "hints.json";
 
+/// A longer list of causes is mostly wrong. The chapter's table tells them apart by the report's wording.
+const CAUSES_MAX: usize = 3;
+
 const OWN_RULE_PASSED: &str = "The task's own rule has passed. The test failed later, in its race phase.\n";
 
 /// What the student wants hints about.
@@ -221,15 +224,10 @@ fn diagnosis(
     failure: &SavedFailure,
     interface: Interface,
 ) -> String {
-    let causes = match &failure.leads.causes[..] {
-        [] => {
-            let table = catalog.stage(test.stage()).and_then(|stage| chapters::causes_link(kit, stage));
-            table.map(|link| format!("For the usual causes, see {link}\n")).unwrap_or_default()
-        }
-        [only] if only.ends_with('?') => format!("A possible cause: {only}\n"),
-        [only] => format!("A possible cause: {only}.\n"),
-        several => format!("Possible causes:\n  - {}\n", several.join("\n  - ")),
-    };
+    let causes = list_causes(&failure.leads.causes).unwrap_or_else(|| {
+        let table = catalog.stage(test.stage()).and_then(|stage| chapters::causes_link(kit, stage));
+        table.map(|link| format!("For the usual causes, see {link}\n")).unwrap_or_default()
+    });
     let debugger = match interface {
         _ if !failure.leads.has_wrong_value => String::new(),
         Interface::Watch => "Press d, and click a wrong value to see the line that wrote it.\n".into(),
@@ -238,6 +236,15 @@ fn diagnosis(
         }
     };
     format!("{} failed: {}\n{causes}{debugger}", test.id, failure.summary)
+}
+
+/// `None` if there are no causes, or too many to list.
+fn list_causes(causes: &[String]) -> Option<String> {
+    match causes.len() {
+        1 => Some(format!("A possible cause: {}.\n", causes[0])),
+        2..=CAUSES_MAX => Some(format!("Possible causes:\n  - {}\n", causes.join("\n  - "))),
+        _ => None,
+    }
 }
 
 /// The hints that answer a request, and a remark on how they relate to the failure.
@@ -469,6 +476,15 @@ mod tests {
         assert!(remark.contains("not about that failure"));
         let timeout = [("2b::resends", SavedFailure::violating("AGREEMENT", Silence))];
         assert_eq!(selected("2b::resends", &timeout), (Some("2b::resends".into()), String::new()));
+    }
+
+    #[test]
+    fn at_most_three_causes_are_listed() {
+        let causes = ["a", "b", "c", "d"].map(String::from);
+        assert_eq!(list_causes(&[]), None);
+        assert_eq!(list_causes(&causes[..1]).unwrap(), "A possible cause: a.\n");
+        assert_eq!(list_causes(&causes[..3]).unwrap(), "Possible causes:\n  - a\n  - b\n  - c\n");
+        assert_eq!(list_causes(&causes), None);
     }
 
     #[test]
