@@ -173,10 +173,7 @@ pub(super) fn stalled_votes(script: &mut Script) {
             &claim,
             rule::VOTE_COUNTS_IN_ITS_TERM,
             format_args!("S0 does not become leader in term {term}, which S2 has won"),
-            format_args!(
-                "S0 sent AppendEntries in term {term}, but was a candidate in term {granted}. Does a thread \
-                 release the lock and then continue without rechecking the term?"
-            ),
+            format_args!("S0 sent AppendEntries in term {term}, but was a candidate in term {granted}"),
         );
     }
 }
@@ -260,10 +257,7 @@ pub(super) fn wins_once(script: &mut Script) {
              nine votes"
         ),
         by_all <= 2 * by_majority,
-        format_args!(
-            "S0 sent {by_all} requests when no peer denied its vote: does each extra vote make it \
-             leader again?"
-        ),
+        format_args!("S0 sent {by_all} requests when no peer denied its vote"),
     );
 }
 
@@ -285,10 +279,7 @@ pub(super) fn leadership_ends(script: &mut Script) {
              first"
         ),
         last <= 2 * first,
-        format_args!(
-            "S0 sent {last} requests in its ninth term as leader: are threads from its previous terms still \
-             sending?"
-        ),
+        format_args!("S0 sent {last} requests in its ninth term as leader"),
     );
 }
 
@@ -356,8 +347,7 @@ pub(super) fn waits_after_stepping_down(script: &mut Script) {
         "S0 does not always start an election right after it steps down",
         !stands_at_once,
         format_args!(
-            "S0 started an election within {} ms of stepping down, {ROUNDS} times in a row. That deposes a healthy \
-             leader. Does S0's election deadline move while it leads?",
+            "S0 started an election within {} ms of stepping down, {ROUNDS} times in a row",
             AT_ONCE.as_millis()
         ),
     );

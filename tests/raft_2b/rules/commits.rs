@@ -188,8 +188,8 @@ pub(super) fn commit_index_stays(script: &mut Script) {
             "S0, which has applied entry 4, sends leader_commit 4",
             args.term < led || args.leader_commit >= 4 || is_limited,
             format_args!(
-                "S0 has applied entry 4, but sent leader_commit {}: has its commit index decreased?\nBefore its \
-                 election, it received a heartbeat with prev_log_index {} and leader_commit {leader_commit}",
+                "S0 has applied entry 4, but sent leader_commit {}.\nBefore its election, it received a \
+                 heartbeat with prev_log_index {} and leader_commit {leader_commit}.",
                 args.leader_commit, previous.index
             ),
         );

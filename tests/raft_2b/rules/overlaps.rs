@@ -72,8 +72,8 @@ pub(super) fn later_leaders_overtake(script: &Script) {
             format_args!("S0 keeps entry {next}, which it has accepted from S2"),
             !stored.success || reply.success,
             format_args!(
-                "S0 accepted entry {next} from S2, but then rejected a heartbeat that follows it. Did a \
-                 request from S1, the leader of term {old}, overwrite it?"
+                "S0 accepted entry {next} from S2, but then rejected a heartbeat that follows it.\nThe test \
+                 had also sent it a request from S1, the leader of term {old}, with other entries."
             ),
         );
         (term, last) = (reply.term + 5, next);

@@ -32,8 +32,7 @@ impl CallTimer<'_> {
                 rule,
                 format!("S{server}'s `{function}` returns within {} ms", RAFT_CALL_WITHIN.as_millis()),
                 format!(
-                    "S{server}'s `{function}` blocked for {} ms, excluding stalls and disk writes.\nDoes it wait \
-                     for a reply or a timer, or for a lock whose holder does?",
+                    "S{server}'s `{function}` blocked for {} ms, excluding stalls and disk writes",
                     took.as_millis()
                 ),
             ));

@@ -216,10 +216,7 @@ impl Migrations {
                 );
             }
             (_, [_, install, delete]) if request == *delete && !self.answered.contains(install) => {
-                let why = format!(
-                    "{} has not acknowledged Install.\nIf {by} crashes now, the shard is lost.",
-                    install.group
-                );
+                let why = format!("{} has not acknowledged Install", install.group);
                 return broken(
                     rule::INSTALL_BEFORE_DELETE,
                     "Freeze, Install and Delete, each sent after the previous step is acknowledged",

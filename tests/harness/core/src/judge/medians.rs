@@ -59,8 +59,7 @@ const MEDIAN_LIMITS: [MedianLimit; 12] = [
         at_most: BURST_WITHIN.as_secs_f64(),
         rules: &[rule::COMMITTED_SOON],
         expected: "a burst of 150 commands applied within 300 ms",
-        seen: "in half of the runs a burst of 150 commands took {} s or more to be applied.\n\
-               Does the leader send the remaining entries immediately, or with the next heartbeat?",
+        seen: "in half of the runs a burst of 150 commands took {} s or more to be applied",
     },
     MedianLimit {
         measure: BACKUP_TIME,
@@ -86,16 +85,14 @@ const MEDIAN_LIMITS: [MedianLimit; 12] = [
         at_most: READ_WITHIN.as_secs_f64(),
         rules: &[rule::READ_ASKS_AT_ONCE],
         expected: "`read_index` returns within 20 ms on a leader whose followers all respond",
-        seen: "in half of the runs `read_index` took {} s or more.\n\
-               Does it contact the other servers immediately, or wait for the next heartbeat?",
+        seen: "in half of the runs `read_index` took {} s or more",
     },
     MedianLimit {
         measure: READ_CALLS,
         at_most: READ_CALLS_MAX,
         rules: &[rule::READS_SHARE_MESSAGES],
         expected: "at most 40 messages for 100 concurrent reads",
-        seen: "in half of the runs a leader sent {} messages or more for 100 concurrent reads.\n\
-               One message to each server can confirm them all.",
+        seen: "in half of the runs a leader sent {} messages or more for 100 concurrent reads",
     },
     MedianLimit {
         measure: WRITE_TIME,
@@ -109,25 +106,22 @@ const MEDIAN_LIMITS: [MedianLimit; 12] = [
         at_most: WRITE_SPREAD_MAX,
         rules: &[rule::CLIENTS_DELAY_NOBODY],
         expected: "a mean latency of writes that is close to that of the fastest ones",
-        seen: "many writes are delayed even without faults.\n\
-               In half of the runs the average write took at least {} times as long as the fastest ones.\n\
-               Does each handler wake up as soon as its own operation has been applied?",
+        seen: "some writes are delayed even without faults.\n\
+               In half of the runs the average write took at least {} times as long as the fastest ones.",
     },
     MedianLimit {
         measure: MOVE_PAUSE,
         at_most: MOVE_PAUSE_MAX.as_secs_f64(),
         rules: &[rule::MOVED_SOON],
         expected: "no operation takes more than 450 ms while four shards migrate",
-        seen: "in half of the runs a migration blocked a client for {} s or more.\n\
-               Does the controller pause between steps, or does the client back off for too long after `NotHere`?",
+        seen: "in half of the runs a migration blocked a client for {} s or more",
     },
     MedianLimit {
         measure: TRANSACTION_TIME,
         at_most: TRANSACTION_TIME_MAX.as_secs_f64(),
         rules: &[rule::TRANSACTION_RETURNS_SOON],
         expected: "at most 165 ms per transaction on two shards, on average",
-        seen: "in half of the runs a transaction took {} s or more on average, without any conflict.\n\
-               Does the coordinator pause between requests, or before its first attempt?",
+        seen: "in half of the runs a transaction took {} s or more on average, without any conflict",
     },
 ];
 

@@ -309,8 +309,7 @@ impl ClientScript {
                         "each client generates a unique ID, even among thousands of clients",
                         format_args!(
                             "two clients have the same client ID: the writes of {first:?} and {value:?} both \
-                             have sequence number {number} and client ID {client:?}.\nDoes the ID have 64 \
-                             random bits?"
+                             have sequence number {number} and client ID {client:?}"
                         ),
                     );
                 }

@@ -69,9 +69,7 @@ impl ServiceScript {
         let index = saved.last_included.index + saved.log.len();
         let last = entry_id(index, saved.log.last().map_or(saved.last_included.term, |entry| entry.term));
         self.raft.append_entries(1, append(saved.current_term + 10, 1, last, &[], index));
-        self.check_log_is_short(&format!(
-            "it has applied {RESTARTS} writes as a follower.\nEvery server takes its own snapshots."
-        ));
+        self.check_log_is_short(&format!("it was told to commit {RESTARTS} writes as a follower"));
     }
 
     /// Checks that the log stays short if S0 restarts often, and that snapshots do not pile up behind a slow save.
@@ -90,9 +88,7 @@ impl ServiceScript {
             self.restart_as_leader();
             self.ask(&write(650));
         }
-        self.check_log_is_short(&format!(
-            "{RESTARTS} restarts with one write each.\nEntries from before a restart count towards the limit too."
-        ));
+        self.check_log_is_short(&format!("{RESTARTS} restarts with one write each"));
 
         self.limit.set(Some(1_000_000));
         self.restart_as_leader();
@@ -127,7 +123,7 @@ impl ServiceScript {
             !has_piled_up,
             format_args!(
                 "work piles up behind a slow save: {} of S0's threads are waiting for a lock.\nOne snapshot was due, \
-                 and {BACKLOG} short entries followed. `log_bytes()` falls only once a snapshot is on disk.",
+                 and {BACKLOG} short entries followed.",
                 blocked()
             ),
         );

@@ -237,9 +237,7 @@ impl ServiceScript {
         for number in 1..=REQUESTS {
             send(number);
         }
-        self.check_log_is_short(&format!(
-            "{REQUESTS} {what}.\nTheir entries change no value, but they still take up space."
-        ));
+        self.check_log_is_short(&format!("{REQUESTS} {what}, which change no value"));
     }
 
     /// Checks that the log shrinks to eight times a limit of 1,000 bytes. `after` describes what has filled it.

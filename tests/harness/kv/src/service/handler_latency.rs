@@ -103,8 +103,7 @@ fn too_slow(server: ServerId, kind: &str, arrived: Duration, took: Duration) -> 
         format!("S{server} replies to each request within {} ms", HANDLER_WITHIN.as_millis()),
         format!(
             "one request was slow under a stable leader: S{server} took {} ms to reply, excluding stalls.\n\
-             The {kind} request arrived at t={:.3}s, and no message was lost. Can a request miss its wake-up, or \
-             stay in a queue until the next request arrives?",
+             The {kind} request arrived at t={:.3}s, and no message was lost.",
             took.as_millis(),
             arrived.as_secs_f64()
         ),

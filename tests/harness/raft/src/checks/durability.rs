@@ -111,7 +111,7 @@ impl Durability {
             format!("S{server} replies with success only if it has stored entry {index} of term {term}"),
             format!(
                 "S{server} acknowledged entry {index} of term {term}, but its disk has a conflicting entry of \
-                 term {other}.\nEither the entry was not replaced, or the change was not saved."
+                 term {other}"
             ),
         ))
     }

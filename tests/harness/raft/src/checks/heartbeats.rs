@@ -166,25 +166,22 @@ fn silent(leader: ServerId, sender: &Sender, follower: ServerId, gap: Duration) 
     let term = sender.term;
     let latest = sender.latest[follower];
     let behind = sender.latest.iter().position(|other| other.needs_snapshot);
-    let (rule, question) = match behind {
+    let (rule, detail) = match behind {
         _ if latest.is_snapshot => (
             rule::HEARTBEATS_DURING_SNAPSHOT,
-            "Its last request was InstallSnapshot: do heartbeats wait for the reply?".to_owned(),
+            format!(".\nIts last request to S{follower} was InstallSnapshot."),
         ),
         Some(behind) if behind != follower && latest.is_answered => (
             rule::HEARTBEATS_BESIDE_SNAPSHOT,
-            format!("S{behind} needs the snapshot: does a round of heartbeats end there?"),
+            format!(".\nIt has sent S{behind} a snapshot, and has received no reply to it."),
         ),
-        _ => (
-            rule::HEARTBEATS_GO_ON,
-            "Do heartbeats wait for an earlier call to return, or stop after a call has failed?".to_owned(),
-        ),
+        _ => (rule::HEARTBEATS_GO_ON, String::new()),
     };
     Violation::new(
         rule,
         format!("S{leader} sends S{follower} a request at least every {} ms", HEARTBEAT_GAP_MAX.as_millis()),
         format!(
-            "S{leader}, leader of term {term}, has sent nothing to reachable follower S{follower} for {} ms.\n{question}",
+            "S{leader}, leader of term {term}, has sent nothing to reachable follower S{follower} for {} ms{detail}",
             gap.as_millis()
         ),
     )

@@ -19,7 +19,7 @@ pub(super) fn on_event(seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(
             format!("S{server}'s `read_index` returns at least {received}, or an error"),
             format!(
                 "S{server}'s `read_index` returned {index}, but a service had received entry {received} \
-                 before the call: the read would miss that command"
+                 before the call: the read could miss that command"
             ),
         ));
     }

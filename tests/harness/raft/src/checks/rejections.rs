@@ -101,7 +101,7 @@ impl RejectionLoops {
             format!("S{server} accepts AppendEntries of term {term} whose preceding entry is {entry}"),
             format!(
                 "S{server} acknowledged entry {entry} in term {term}, but has since rejected {times} requests of that \
-                 term whose preceding entry is {entry}.\nDoes it truncate its log at a conflict, and only there?"
+                 term whose preceding entry is {entry}"
             ),
         ))
     }

@@ -107,10 +107,7 @@ fn stray_request(voter: ServerId, term: Term, other: ServerId) -> Violation {
     Violation::new(
         rule::ONLY_CANDIDATES_ASK,
         format!("in term {term}, S{voter} either requests votes or votes for S{other}"),
-        format!(
-            "S{voter} both requested votes and voted for S{other} in term {term}.\nIs the term for RequestVote \
-             read after the lock was released? Does a candidate record and keep its own vote?"
-        ),
+        format!("S{voter} both requested votes and voted for S{other} in term {term}"),
     )
 }
 

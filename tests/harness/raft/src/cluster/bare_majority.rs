@@ -129,10 +129,7 @@ impl Cluster {
             return Violation::new(rule::VOTERS_SUFFICE, expected, seen);
         };
         let seen = format!(
-            "{seen}. S{server} has the most up-to-date log, but is not a voter in its own configuration, {used}.\n\
-             Record a learner only after both checks of task 4 have passed, and forget it when a change is appended \
-             or the term ends (task 5). A server that holds its own uncommitted removal must still start elections \
-             (task 3)."
+            "{seen}. S{server} has the most up-to-date log, but is not a voter in its own configuration, {used}."
         );
         Violation::new(rule::NON_VOTER_BLOCKS_NO_ELECTION, expected, seen)
     }

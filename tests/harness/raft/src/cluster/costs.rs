@@ -74,8 +74,7 @@ impl Cluster {
             format_args!("S{leader} applies entry {} within {} ms", last.index, EACH_WITHIN.as_millis()),
             is_applied || self.get_state(leader) != Some((last.term, true)),
             format_args!(
-                "S{leader} has not applied entry {} after {} ms, although there were no failures.\nDoes a command \
-                 wait for the next heartbeat, for example if it arrives while a request is in flight?",
+                "S{leader} has not applied entry {} after {} ms, although there were no failures",
                 last.index,
                 EACH_WITHIN.as_millis()
             ),

@@ -117,9 +117,8 @@ impl Cluster {
             rule::COMMITTED_IS_APPLIED_ALONE,
             format!("S{late}'s service receives entry {index}, which S{leader} committed in term {term}"),
             format!(
-                "S{late} has applied nothing after entry {applied} for {} s,\nalthough S{leader} has \
-                 committed entry {index} and is still leader in term {term}.\nDoes the apply thread miss a \
-                 notification sent before it starts waiting?",
+                "S{late} has applied nothing after entry {applied}, although entry {index} has been committed for \
+                 at least {} s.\nS{leader} is still leader in term {term}.",
                 APPLIED_WITHIN.as_secs()
             ),
         )

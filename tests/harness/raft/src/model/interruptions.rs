@@ -61,7 +61,7 @@ impl Model {
                     format_args!("S0's `read_index` returns at least {committed}, or an error"),
                     format_args!(
                         "S0's `read_index` returned {index}, but S{leader} had committed entry {committed} before \
-                         the call: the read would miss that command"
+                         the call: the read could miss that command"
                     ),
                 );
             }

@@ -63,8 +63,7 @@ impl Script {
                 format_args!("S0 adopts term {ignored} and votes according to Figure 2"),
                 format_args!(
                     "S0 ignores vote requests while it hears from a leader: it ignored a request in term \
-                     {ignored}, but not one sent after {} s without a leader.\nSection 6 of the Raft paper \
-                     ends with this rule, but only for clusters with membership changes. Leave it out here.",
+                     {ignored}, but not one sent after {} s without a leader",
                     SILENCE.as_secs()
                 ),
             )

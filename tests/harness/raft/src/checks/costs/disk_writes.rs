@@ -139,8 +139,7 @@ impl Saves {
             "each snapshot is written to disk once, when it is new",
             format!(
                 "S{server} rewrote a snapshot that was already on disk {snapshots_again} times in {} \
-                 saves.\nIt wrote {bytes_again} redundant bytes and {new_bytes} new ones.\nIf only the term, vote or log has changed, `save` is enough: it keeps \
-                 the snapshot.",
+                 saves.\nIt wrote {bytes_again} redundant bytes and {new_bytes} new ones.",
                 changing + idle
             ),
         )
@@ -154,8 +153,7 @@ impl Saves {
             "a save only when the term, vote, log or snapshot has changed",
             format!(
                 "S{server} saved {idle} times with no change, and {changing} times with a change.\nIt made \
-                 or received only {} calls in that time, so even one save per call would be far fewer.\nDoes \
-                 a thread save every time it wakes up?",
+                 or received only {} calls in that time, so even one save per call would be far fewer.",
                 reasons - changing
             ),
         )
@@ -175,21 +173,18 @@ impl Saves {
 
 #[cold]
 fn saved_in_a_row(server: ServerId, in_a_row: u64, idle: u64) -> Violation {
-    let (expected, why) = match 2 * idle > in_a_row {
-        true => (
-            "a save only when the term, vote, log or snapshot has changed",
-            format!("{idle} of these saves changed nothing: does it save after every event?"),
-        ),
-        false => (
-            "a single save for all entries in a message",
-            "On a real disk, each save takes milliseconds. Does it save each entry of a message separately?"
-                .into(),
-        ),
+    let expected = if 2 * idle > in_a_row {
+        "a save only when the term, vote, log or snapshot has changed"
+    } else {
+        "a single save for all entries in a message"
     };
     Violation::new(
         rule::SAVES_FOR_CHANGES,
         expected,
-        format!("S{server} saved {in_a_row} times in a row without sending or receiving anything.\n{why}"),
+        format!(
+            "S{server} saved {in_a_row} times in a row without sending or receiving anything.\n{idle} of \
+             these saves changed nothing."
+        ),
     )
 }
 

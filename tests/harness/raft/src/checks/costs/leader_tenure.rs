@@ -102,25 +102,24 @@ impl NeedlessElection {
     pub(super) fn violation(self) -> Violation {
         let NeedlessElection { leader, candidate, term, fault_free, silence, busy } = self;
         let ms = silence / 1_000_000;
-        let why = if candidate == leader {
-            "The candidate was the leader itself: is its own election timer still running?".into()
+        let detail = if candidate == leader {
+            "The candidate was the leader itself.".into()
         } else if silence > NeedlessElection::LONG_SILENCE {
-            let reason = busy.as_ref().map(|WaitingThread { role, stuck, .. }| {
+            let thread = busy.as_ref().map(|WaitingThread { role, stuck, .. }| {
                 let since = stuck.since.as_secs_f64();
                 let (what, line) = (&stuck.waiting_for, &stuck.place.line);
-                format!("its thread {role} has been waiting for {what} at {line} since t={since:.3}s.")
+                format!(", and its thread {role} has been waiting for {what} at {line} since t={since:.3}s")
             });
-            let reason = reason.unwrap_or_else(|| "what delayed the next heartbeat?".into());
-            format!("S{leader} had sent it nothing for {ms} ms: {reason}")
+            format!("S{leader} had sent it nothing for {ms} ms{}.", thread.unwrap_or_default())
         } else {
-            format!("S{leader} had sent it a message {ms} ms earlier: did that reset its election timer?")
+            format!("S{leader} had sent it a message {ms} ms earlier.")
         };
         Violation::new(
             rule::NO_NEEDLESS_ELECTION,
             format!("S{leader} remains leader, because there were no failures"),
             format!(
                 "S{candidate} started an election in term {term}, although there were no failures: all \
-                 servers had followed S{leader} for {:.1} s.\n{why}",
+                 servers had followed S{leader} for {:.1} s.\n{detail}",
                 fault_free as f64 / 1e9
             ),
         )

@@ -145,8 +145,7 @@ fn too_many_loads(from: ServerId, to: ServerId, sent: u64, reasons: u64) -> Viol
         "one or two messages for each command, rejection or lost message",
         format!(
             "S{from} sent {sent} messages with entries or snapshots to S{to} within a second, although there \
-             were only {reasons} recent commands, rejections, late replies and lost messages.\nAre several \
-             threads sending the same entries?"
+             were only {reasons} recent commands, rejections, late replies and lost messages"
         ),
     )
 }
@@ -161,9 +160,7 @@ fn too_many(from: ServerId, to: ServerId, sent: u64, span: Duration, limit: u64,
         rule::FEW_MESSAGES,
         "a heartbeat about every 100 ms, plus one for each command, rejection, late reply or lost message",
         format!(
-            "S{from} sent {sent} heartbeats to S{to} within {} ms; the limit is {limit}{extra}.\nIs the interval \
-             too short, or are several threads sending them? Is a thread catching up on heartbeats that it \
-             missed while the server was paused?",
+            "S{from} sent {sent} heartbeats to S{to} within {} ms; the limit is {limit}{extra}",
             span.as_millis()
         ),
     )
