@@ -138,6 +138,8 @@ pub struct Syntax {
     pub blocks: &'static [[usize; 4]],
     pub binds: &'static [&'static str],
     pub uses: &'static [&'static str],
+    /// A trace copies these into `FieldRead`s.
+    pub reads: &'static [(&'static str, Option<&'static str>)],
 }
 
 /// See [`Syntax`].

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use quote::{ToTokens, format_ident, quote};
 use syn::token::Brace;
 use syn::visit::{self, Visit};
-use syn::{Block, Expr, Item, Local, Macro, MacroDelimiter, Pat, PatIdent, Stmt};
+use syn::{Block, Expr, FieldPat, Item, Local, Macro, MacroDelimiter, Member, Pat, PatIdent, Stmt};
 
 use crate::arguments::Arguments;
 use crate::probes::has_frame;
@@ -34,6 +34,8 @@ pub(crate) struct Syntax {
     blocks: Vec<Range>,
     binds: BTreeSet<String>,
     uses: BTreeSet<String>,
+    /// Each field, and the variable that selects one of its elements.
+    reads: Vec<(String, Option<String>)>,
 }
 
 impl Syntax {
@@ -146,6 +148,14 @@ impl Reader {
         }
     }
 
+    fn read(&mut self, member: &Member, key: Option<&Expr>) {
+        if let Member::Named(name) = member
+            && self.syntax.reads.iter().all(|(known, _)| name != known)
+        {
+            self.syntax.reads.push((name.to_string(), key.map(variable_in)));
+        }
+    }
+
     fn braces(&mut self, braces: &Brace) {
         self.leave_out(
             Extent { first: braces.span.open().unwrap(), last: braces.span.close().unwrap() }.range(),
@@ -153,8 +163,27 @@ impl Reader {
     }
 }
 
+/// The variable that an index or an argument consists of; empty for any other expression.
+fn variable_in(key: &Expr) -> String {
+    match key {
+        Expr::Reference(borrow) => variable_in(&borrow.expr),
+        Expr::Path(variable) => variable.path.get_ident().map(ToString::to_string).unwrap_or_default(),
+        _ => String::new(),
+    }
+}
+
 impl Visit<'_> for Reader {
     fn visit_expr(&mut self, expr: &Expr) {
+        let (place, key) = match expr {
+            Expr::Index(element) => (&*element.expr, Some(&*element.index)),
+            Expr::MethodCall(call) => {
+                (&*call.receiver, call.args.first().filter(|key| !matches!(key, Expr::Closure(_))))
+            }
+            _ => (expr, None),
+        };
+        if let Expr::Field(field) = place {
+            self.read(&field.member, key);
+        }
         match expr {
             Expr::Path(variable) => {
                 self.syntax.uses.extend(variable.path.get_ident().map(ToString::to_string))
@@ -164,7 +193,11 @@ impl Visit<'_> for Reader {
                     Expr::Path(variable) => {
                         self.syntax.binds.extend(variable.path.get_ident().map(ToString::to_string))
                     }
-                    place => self.visit_expr(place),
+                    place => {
+                        let count = self.syntax.reads.len();
+                        self.visit_expr(place);
+                        self.syntax.reads.truncate(count);
+                    }
                 }
                 self.visit_expr(&assignment.right);
             }
@@ -223,17 +256,26 @@ impl Visit<'_> for Reader {
         visit::visit_pat_ident(self, binding);
     }
 
+    fn visit_field_pat(&mut self, pattern: &FieldPat) {
+        self.read(&pattern.member, None);
+        visit::visit_field_pat(self, pattern);
+    }
+
     fn visit_item(&mut self, _: &Item) {}
 }
 
 impl ToTokens for Syntax {
     fn to_tokens(&self, tokens: &mut proc_macro2::TokenStream) {
-        let Syntax { kind, span, subject, blocks, binds, uses } = self;
+        let Syntax { kind, span, subject, blocks, binds, uses, reads } = self;
+        let reads = reads.iter().map(|(field, key)| match key {
+            Some(key) => quote!((#field, ::core::option::Option::Some(#key))),
+            None => quote!((#field, ::core::option::Option::None)),
+        });
         let kind = format_ident!("{kind:?}");
         let blocks = blocks.iter().map(|block| quote!([#(#block),*]));
         tokens.extend(quote!(Syntax {
             kind: StatementKind::#kind, span: [#(#span),*], subject: [#(#subject),*], blocks: &[#(#blocks),*],
-            binds: &[#(#binds),*], uses: &[#(#uses),*],
+            binds: &[#(#binds),*], uses: &[#(#uses),*], reads: &[#(#reads),*],
         }));
     }
 }

@@ -167,6 +167,7 @@ fn check_stays_learner(script: &mut Script, new: Configuration, learner: ServerI
     let why = format!("it cannot hear from S{learner}");
     check_refuses(script, new, ASKING, rule::LEARNER_CATCHES_UP, &why);
     if script.next_request(AGREED_WITHIN, |arrived| arrived.peer == learner).is_none() {
+        script.involve_learner(rule::CHANGE_IS_ACCEPTED, learner);
         script.fail(
             rule::CHANGE_IS_ACCEPTED,
             format_args!("S0 sends its log to the learner S{learner}"),

@@ -102,6 +102,9 @@ pub(super) fn check_accepts(script: &Script, new: Configuration) -> EntryId {
     });
     changed.unwrap_or_else(|error| {
         let learner = new.voters().find(|&server| !old.contains(server));
+        if let Some(learner) = learner {
+            script.involve_learner(rule::CHANGE_IS_ACCEPTED, learner);
+        }
         let learner = learner.map_or_else(String::new, |learner| format!("; it can reach S{learner}"));
         script.fail(
             rule::CHANGE_IS_ACCEPTED,

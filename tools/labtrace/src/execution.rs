@@ -153,9 +153,19 @@ pub struct Statement {
     pub end_line: usize,
     /// The statements that it contains.
     pub nested: Range<usize>,
-    /// True if it writes a field, whether or not that is watched.
-    pub is_write: bool,
+    /// The fields that it writes, whether or not they are watched.
+    pub writes: Vec<String>,
     pub syntax: Syntax,
+    pub reads: Vec<FieldRead>,
+}
+
+/// A field that a statement names, other than to assign it.
+#[derive(Clone, Debug)]
+pub struct FieldRead {
+    pub field: String,
+    /// Set if the statement selects an element, as in `next[peer]`. It is the variable that does so, or empty for any other
+    /// expression.
+    pub key: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -259,6 +269,11 @@ impl Execution {
 
     pub(crate) fn activation(&self, id: Option<usize>) -> Option<&Activation> {
         Some(&self.activations[self.activations.binary_search_by_key(&id?, |one| one.id).ok()?])
+    }
+
+    /// The node on which the activation with this ID ran.
+    pub(crate) fn node_of(&self, activation: usize) -> Option<usize> {
+        Some(self.threads[self.activation(Some(activation))?.thread].node)
     }
 
     /// When a wait ended, by a wake-up or by a crash.

@@ -1,8 +1,10 @@
 //! Shortens the `Debug` text of a value, or a line that quotes such text.
 //!
-//! It cuts between items or words, marks each cut with `..`, and keeps brackets and quotes balanced.
+//! It cuts between items or words, and keeps brackets and quotes balanced. Omitted items read `..`, as in a pattern.
+//! Omitted text reads `[…]`, because `..` beside a number would look like a range.
 
 const GAP: &str = "..";
+pub(crate) const CUT: &str = "[…]";
 const SEPARATOR: &str = ", ";
 
 /// A part of some text, at one level of nesting.
@@ -96,6 +98,7 @@ impl Piece<'_> {
         match self {
             Piece::Plain(text) => length(text),
             Piece::Enclosed { open: '{', .. } => self.width().min("{ .. }".len()),
+            Piece::Enclosed { open: '"', .. } => self.width().min(length(CUT) + 2),
             Piece::Enclosed { .. } => self.width().min("(..)".len()),
         }
     }
@@ -128,15 +131,15 @@ fn first_words(text: &str, width: usize) -> &str {
 
 /// The beginning of a string, and its end if that is known. Appends change the end, so it gets more room.
 fn fit_string(text: &str, width: usize, has_end: bool) -> String {
-    let room = width.saturating_sub(GAP.len());
+    let room = width.saturating_sub(length(CUT));
     let head = first_words(text, if has_end { room / 3 } else { room }).trim_end_matches('\\');
     if !has_end {
-        return format!("{head}{GAP}");
+        return format!("{head}{CUT}");
     }
     let reversed: String = text.chars().rev().take(room + 1).collect();
     let tail = &text[text.len() - first_words(&reversed, room - length(head)).len()..];
     // The cut may have split an escape.
-    format!("{head}{GAP}{}", tail.trim_start_matches(['\\', '"']))
+    format!("{head}{CUT}{}", tail.trim_start_matches(['\\', '"']))
 }
 
 fn least_width(item: &[Piece<'_>]) -> usize {
@@ -195,7 +198,7 @@ fn fit_pieces(pieces: &[Piece<'_>], width: usize) -> String {
 fn fit_words(item: &[Piece<'_>], width: usize) -> String {
     let mut text = String::new();
     for &piece in item {
-        let left = width.saturating_sub(length(&text) + GAP.len());
+        let left = width.saturating_sub(length(&text) + length(CUT));
         if piece.least_width() > left {
             if let Piece::Plain(words) = piece {
                 text += first_words(words, left);
@@ -204,7 +207,7 @@ fn fit_words(item: &[Piece<'_>], width: usize) -> String {
         }
         text += &piece.fit(left);
     }
-    text + GAP
+    text + if width < length(CUT) { GAP } else { CUT }
 }
 
 /// Shortens `text` to `width` characters on one line, as in `Yes([.., "b"])`. If its end is missing, it must be longer than that.
@@ -259,10 +262,10 @@ mod tests {
             42,
             "Args { term: 1, entries: [..], commit: 7 }",
         ),
-        (r#"Put("k", "x 0 1 y x 0 2 y x 0 3 y"), seq 3"#, 32, r#"Put("k", "x 0..x 0 3 y"), seq 3"#),
-        (r#"Some("a \"(\" in a string, \\ and 任期")"#, 17, r#"Some("a..and 任期")"#),
-        ("a sentence that goes on (and on) for long", 22, "a sentence that goes.."),
-        (r#"Some(["whole", "its end was never record"#, 30, r#"Some(["whole", "its end.."])"#),
+        (r#"Put("k", "x 0 1 y x 0 2 y x 0 3 y"), seq 3"#, 32, r#"Put("k", "x 0[…]x 0 3 y"), seq 3"#),
+        (r#"Some("a \"(\" in a string, \\ and 任期")"#, 18, r#"Some("a[…]and 任期")"#),
+        ("a sentence that goes on (and on) for long", 23, "a sentence that goes[…]"),
+        (r#"Some(["whole", "its end was never record"#, 30, r#"Some(["whole", "its end[…]"])"#),
         ("[1, 2, 3, 4, 5, 6, 7, 8, 9, 1", 14, "[1, 2, 3, ..]"),
     ];
 
@@ -282,6 +285,16 @@ mod tests {
             }
         }
         assert!(["Ok(Ye..", "a)", "[(])", "\"a"].iter().all(|text| !is_balanced(text)));
+    }
+
+    #[test]
+    fn a_cut_never_looks_like_a_range() {
+        for text in [r#""x 9 50 yx 10 53 yx 12 52 y""#, "12345678901234567890123456789"] {
+            for width in 6..length(text) {
+                let short = abridged(text, width);
+                assert!(short.contains(CUT) && !short.contains(GAP), "{width}: {short}");
+            }
+        }
     }
 
     #[test]

@@ -89,7 +89,7 @@ fn question(ms: u64) -> Question<'static> {
         is_action: true,
         is_scripted: false,
         source_lines: 5,
-        timeline: None,
+        witness: None,
         input: None,
         is_panic: false,
         line: None,

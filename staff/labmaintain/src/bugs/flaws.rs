@@ -7,8 +7,8 @@ use labtrace::requests::message_name;
 use labtrace::variables::is_balanced;
 
 /// The labels of the sections, in the order in which a reader must meet them. The first two are in every report.
-const LABELS: &str = "checked expected steps follower wake-up copy time stalled code setup stack threads context faults \
-                      events proof compare shards groups servers output warning note replay debug";
+const LABELS: &str = "checked expected steps follower wake-up copy time stalled code state setup stack threads context \
+                      faults events proof compare shards groups servers output warning note replay debug";
 
 /// What is wrong with the report in a trace.
 pub(super) fn flaw(trace: &TraceFile) -> Option<String> {
@@ -57,7 +57,7 @@ fn flaw_in_text(report: &Report, nodes: &[String]) -> Option<String> {
     }
     let texts = texts(report);
     for text in &texts {
-        if text.contains("..") && !is_balanced(text) {
+        if (text.contains("..") || text.contains('…')) && !is_balanced(text) {
             return Some(format!("a shortened value has unbalanced brackets: {text}"));
         }
         if let Some(name) = second_name(text, nodes) {

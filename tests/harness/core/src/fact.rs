@@ -11,6 +11,8 @@ use crate::nodes::{ServerId, names};
 pub enum Fact {
     /// The network has changed: these are the peers with which the server cannot exchange messages.
     CutOffFrom(Vec<ServerId>),
+    /// The test has ended faults of the network, in a way that is not part of the trace hash.
+    FaultsEnded(&'static str),
     /// The test has recorded the metric with this name.
     Measured(String),
     /// The test has verified this condition.
@@ -40,6 +42,7 @@ impl Fact {
     pub(crate) fn kind(&self) -> EventKind {
         match self {
             Fact::CutOffFrom(peers) => EventKind::CutOffFrom(peers.clone()),
+            Fact::FaultsEnded(_) => EventKind::Network,
             Fact::Measured(name) => EventKind::Measured(name.clone()),
             Fact::Checked(_) => EventKind::Checked,
             Fact::Called { operation, key, value, .. } => {
@@ -56,6 +59,7 @@ impl Debug for Fact {
         match self {
             Fact::CutOffFrom(peers) if peers.is_empty() => f.write_str("can reach all servers again"),
             Fact::CutOffFrom(peers) => write!(f, "is partitioned from {}", names(peers)),
+            Fact::FaultsEnded(text) => f.write_str(text),
             Fact::Measured(name) => write!(f, "measured {name}"),
             Fact::Checked(found) => write!(f, "checked: {found}"),
             Fact::Called { text, .. } | Fact::Returned { text, .. } => f.write_str(text),

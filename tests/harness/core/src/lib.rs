@@ -67,5 +67,5 @@ pub use self::profile::{Profile, Step};
 pub use self::recorder::{Decoder, OpenTrace, ReplyOutline};
 pub use self::system::SystemUnderTest;
 pub use self::task::Task;
-pub use self::violation::{Details, Timeline, Violation, blocking_line};
+pub use self::violation::{Details, Violation, blocking_line};
 pub use self::workload::{Driver, Generator, Load, Operation, OperationKind, Workload};

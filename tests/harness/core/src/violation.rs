@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use labgrading::{Class, Evidence, Test, Warning};
 use labrpc::Stuck;
+use labtrace::analysis::Witness;
 
 use crate::abbreviation::abbreviated;
 use crate::nodes::{Nodes, ServerId};
@@ -36,21 +37,10 @@ pub struct Details {
     pub summary: Option<String>,
     /// True if the lines of `seen` are laid out in columns.
     pub is_laid_out: bool,
-    /// The events that led to the violation, if the test can select them better than the report can.
-    pub timeline: Timeline,
+    /// What the violation is about. A report takes its events from the trace by this.
+    pub witness: Option<Witness>,
     /// Another leader of the same term, and that term.
     pub rival: Option<(ServerId, u64)>,
-}
-
-/// A sequence of events, formatted for a report.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Timeline {
-    /// The subject of the events; `None` for the operations that the violation names.
-    pub title: Option<String>,
-    /// The lines of the report.
-    pub lines: Vec<String>,
-    /// Each event's index in the trace, and its report line without the timestamp.
-    pub told: Vec<(usize, String)>,
 }
 
 impl Violation {
@@ -69,6 +59,13 @@ impl Violation {
     /// Attaches the source line to blame.
     pub fn at_line(self, line: Option<&str>) -> Violation {
         self.with(Details { line: line.map(str::to_owned), ..Details::default() })
+    }
+
+    /// Attaches the witness.
+    #[doc(hidden)]
+    pub fn about(mut self, witness: Witness) -> Violation {
+        self.details.witness = Some(witness);
+        self
     }
 
     /// Returns the violation with its details replaced.

@@ -5,23 +5,25 @@
 //! read's result which writes preceded it.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
 use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
 use harness_core::rule::{self, Rule};
-use harness_core::{Context, Details, Fact, OpenTrace, OperationKind, Step, Timeline, Violation};
+use harness_core::{Context, Details, Fact, OpenTrace, OperationKind, Step, Violation};
 use labcheck::{
-    Anomaly, Background, Explained, KvHistory, KvInput, KvOperation, KvVerdict, KvWitness, OpId, Verdict,
-    check_kv, explain_kv,
+    Anomaly, Background, Explained, KvHistory, KvInput, KvVerdict, KvWitness, OpId, Verdict, check_kv,
+    explain_kv, report_kv_observed,
 };
 use labgrading::Class;
 use labrpc::{NodeId, World};
 
-use crate::report::report;
 use crate::values::{padded, value_of};
+
+/// The width of the checker's proof, without the report's indentation.
+const PROOF_WIDTH: usize = 78;
 
 /// An operation for a client to run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -88,7 +90,7 @@ impl Display for Invocation {
     }
 }
 
-/// The history of a run, with the additional data that reports need.
+/// The history of a run.
 pub struct History {
     operations: KvHistory,
     world: World,
@@ -100,8 +102,6 @@ pub struct History {
     last: BTreeMap<usize, OpId>,
     /// The pending operations, with their invocation times.
     open: BTreeMap<OpId, (Invocation, Duration)>,
-    /// When each operation was invoked, in invocation order.
-    invoked: Vec<Duration>,
     /// When each operation returned.
     returned: BTreeMap<OpId, Duration>,
     /// All keys, in the order of their first use.
@@ -120,7 +120,6 @@ impl History {
             calls: BTreeMap::new(),
             last: BTreeMap::new(),
             open: BTreeMap::new(),
-            invoked: Vec::new(),
             returned: BTreeMap::new(),
             keys: Vec::new(),
             values: 0,
@@ -193,7 +192,6 @@ impl History {
             _ => self.operations.invoke(client as u64, &key, input),
         };
         self.open.insert(id, (operation.clone(), now));
-        self.invoked.push(now);
         self.calls.insert(id, (node, self.world.calls_made() + 1..u64::MAX));
         self.world.note_fact(node, || Fact::Called {
             operation: id.number(),
@@ -201,9 +199,10 @@ impl History {
             value: operation.value().cloned(),
             text: operation.call(),
         });
-        if let Some(expected) = operation.expected.as_deref().filter(|_| self.world.is_recording()) {
-            let marks = self.written(id).into_iter().chain([expected]).map(Vec::from).collect();
-            self.trace.lock().mark_operation(node.0 as usize, marks);
+        if let (Some(expected), KvInput::Put(new)) = (operation.expected.as_deref(), &operation.input)
+            && self.world.is_recording()
+        {
+            self.trace.lock().mark_operation(node.0 as usize, vec![new.as_str().into(), expected.into()]);
         }
         self.last.insert(client, id);
         id
@@ -254,13 +253,8 @@ impl History {
         });
     }
 
-    /// Checks the history. Returns `None` if it is linearizable. Otherwise calls `explain` with the witness and the
-    /// time at which its last operation returned. `explain` returns what it observed, one fact per line, and the
-    /// events that led to the failure. It leaves the cause empty unless the run proves it.
-    pub fn judge(
-        &self,
-        explain: impl FnOnce(&History, &KvWitness, Duration) -> (Option<Background>, Timeline),
-    ) -> Option<Violation> {
+    /// Checks the history. Unless it is linearizable, returns the violation and the key that it concerns.
+    pub fn judge(&self) -> Option<(Violation, String)> {
         let verdict = check_kv(&self.operations);
         if self.world.is_recording() {
             self.trace.lock().judged(orders(&self.operations), proof(&verdict));
@@ -269,21 +263,20 @@ impl History {
         match &verdict {
             Verdict::Linearizable => None,
             Verdict::Illegal(witness) => {
-                let end = self.seen_at(witness);
-                let (known, timeline) = explain(self, witness, end);
-                let report = report(&self.operations, witness, known.as_ref());
-                let (rule, what) = broken_by(witness.anomaly);
-                let violation = Violation::new(rule, expected, report);
-                let summary = Some(format!("{}: {what}", witness.anomaly));
-                Some(Violation {
-                    at: end,
-                    ..violation.with(Details { is_laid_out: true, timeline, summary, ..Details::default() })
-                })
+                let proof =
+                    report_kv_observed(&self.operations, witness, &Background::default(), PROOF_WIDTH);
+                let rule = broken_by(witness.anomaly);
+                let violation = Violation::new(rule, expected, proof);
+                let summary = Some(format!("{}: {}", witness.name(), witness.summary()));
+                let violation = violation.with(Details { is_laid_out: true, summary, ..Details::default() });
+                Some((Violation { at: self.seen_at(witness), ..violation }, witness.key.clone()))
             }
             // Histories in which all values are unique are decided without a search, except for swaps.
             Verdict::Undecided(why) => {
                 let seen = format!("the checker reached no verdict: {why}");
-                Some(Violation::new(rule::LINEARIZABLE.with_class(Class::KitFault), "a verdict", seen))
+                let violation =
+                    Violation::new(rule::LINEARIZABLE.with_class(Class::KitFault), "a verdict", seen);
+                Some((violation, String::new()))
             }
         }
     }
@@ -292,54 +285,6 @@ impl History {
     fn seen_at(&self, witness: &KvWitness) -> Duration {
         let times = witness.operations.iter().filter_map(|id| self.returned.get(id));
         times.max().copied().unwrap_or_default()
-    }
-}
-
-/// Queries for reports.
-impl History {
-    /// When an operation was invoked.
-    pub fn invoked_at(&self, id: OpId) -> Duration {
-        self.invoked[id.number() - 1]
-    }
-
-    /// All operations, in invocation order.
-    pub fn ids(&self) -> impl Iterator<Item = OpId> + '_ {
-        self.calls.keys().copied()
-    }
-
-    /// The value that a put, an append or a swap writes.
-    pub fn written(&self, id: OpId) -> Option<&str> {
-        match &self.operations.get(id)?.input {
-            KvInput::Get => None,
-            KvInput::Put(value) | KvInput::Append(value) => Some(value),
-        }
-    }
-
-    /// The value written by a put or an append, and the earliest time at which it could have been overwritten.
-    pub fn lasting_value(&self, id: OpId) -> Option<(&str, Duration)> {
-        let value = self.written(id).filter(|_| self.operations.expected_by(id).is_none())?;
-        let write = self.operations.get(id)?;
-        let may_overwrite = |other: &KvOperation| {
-            other.key == write.key
-                && matches!(other.input, KvInput::Put(_))
-                && other.response.is_none_or(|response| response > write.invocation)
-        };
-        let first =
-            self.ids().find(|&other| other != id && self.operations.get(other).is_some_and(may_overwrite));
-        Some((value, first.map_or(Duration::MAX, |other| self.invoked_at(other))))
-    }
-
-    /// Labels an operation with the sequence numbers of its requests: `#7 (seq 1, C2's first operation)`.
-    pub fn label(&self, id: OpId, numbers: impl IntoIterator<Item = u64>) -> String {
-        let numbers = Vec::from_iter(BTreeSet::from_iter(numbers).iter().map(u64::to_string));
-        let client_of = |id| self.operations.get(id).map(|operation| operation.client);
-        let is_first = self.ids().find(|&other| client_of(other) == client_of(id)) == Some(id);
-        let first = client_of(id).filter(|_| is_first).map(|client| format!(", C{client}'s first operation"));
-        match &numbers[..] {
-            [] => id.to_string(),
-            [low, _, _, .., high] => format!("{id} ({} sequence numbers, {low} to {high})", numbers.len()),
-            _ => format!("{id} (seq {}{})", numbers.join(" and "), first.unwrap_or_default()),
-        }
     }
 }
 
@@ -358,21 +303,14 @@ fn proof(verdict: &KvVerdict) -> Vec<usize> {
     operations.map(|id| id.number()).collect()
 }
 
-/// The rule that this anomaly violates, and a short description of it.
-fn broken_by(anomaly: Anomaly) -> (Rule, &'static str) {
+/// The rule that this anomaly violates.
+fn broken_by(anomaly: Anomaly) -> Rule {
     match anomaly {
-        Anomaly::DuplicateAppend | Anomaly::ExecutedAgain => {
-            (rule::EXECUTED_ONCE, "an operation was executed twice")
-        }
-        Anomaly::StaleRead => {
-            (rule::READS_WHAT_WAS_WRITTEN, "a get missed a write that had already completed")
-        }
-        Anomaly::DeniedSwap => (rule::SWAPS_THE_EXPECTED, "a swap took effect but reported failure"),
-        Anomaly::WrongSwap => {
-            (rule::SWAPS_THE_EXPECTED, "a swap reported success, but the value did not match")
-        }
-        Anomaly::LostWrite => (rule::WRITES_STAY, "an acknowledged write was lost"),
-        _ => (rule::LINEARIZABLE, "no order of the operations explains their results"),
+        Anomaly::DuplicateAppend | Anomaly::ExecutedAgain => rule::EXECUTED_ONCE,
+        Anomaly::StaleRead => rule::READS_WHAT_WAS_WRITTEN,
+        Anomaly::DeniedSwap | Anomaly::WrongSwap => rule::SWAPS_THE_EXPECTED,
+        Anomaly::LostWrite => rule::WRITES_STAY,
+        _ => rule::LINEARIZABLE,
     }
 }
 

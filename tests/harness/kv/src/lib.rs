@@ -9,7 +9,6 @@ pub mod decoder;
 mod generators;
 mod history;
 mod keys;
-mod report;
 mod service;
 mod values;
 
@@ -29,5 +28,4 @@ pub use self::script::{
 };
 #[doc(hidden)]
 pub use self::script::{Register, model};
-pub use self::service::{KV_SERVICE, MakeService, Service, ServiceChecks, SnapshotHistory};
-pub use self::values::{has_value, shows_values};
+pub use self::service::{KV_SERVICE, MakeService, Service, ServiceChecks};

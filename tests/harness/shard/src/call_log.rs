@@ -1,20 +1,18 @@
-//! Logs client and controller calls. `migrations.rs` checks the calls, and reports quote them.
+//! Logs client and controller calls. `migrations.rs` checks the calls.
 
 use std::any::Any;
 use std::cell::{Ref, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
-use std::time::Duration;
 
-use harness_core::{Context, Nodes, Violation, abbreviated, rule};
+use harness_core::{Context, Nodes, Violation, rule};
 use labkv::{GetArgs, GetReply, SwapArgs};
 use labrpc::{Event, Leg, Message, NodeId, Observer, What};
-use labshard::transactions::TransactionId;
 use labshard::{
-    Action, CONFIGURATIONS, Content, ExecuteArgs, GroupId, Line, Outcome, ShardId, Write, WrongLeader,
-    shard_of,
+    Action, CONFIGURATIONS, Content, ExecuteArgs, GroupId, Line, Outcome, SHARDS, ShardId, Write,
+    WrongLeader, shard_of,
 };
-use labtrace::requests::with_message_names;
+use labtrace::analysis::Witness;
 use labtrace::{ShardChange, ShardEvent};
 
 use crate::fake_servers::FakeServers;
@@ -39,21 +37,8 @@ pub(super) struct CallLog {
     sequence_numbers: RefCell<SequenceNumbers>,
     /// The clients that have received `Executed` since their last operation returned.
     confirmed: RefCell<BTreeSet<NodeId>>,
-    /// Empty unless the run is recorded.
-    pub(super) notes: RefCell<Vec<Note>>,
-    /// The first acknowledgement of each migration step. Empty unless the run is recorded.
-    pub(super) steps: RefCell<Vec<Acknowledged>>,
     /// `None` before stage 4D.
     pub(super) transactions: Option<Transactions>,
-}
-
-/// A server's acknowledgement of a migration step.
-pub(super) struct Acknowledged {
-    pub(super) at: Duration,
-    pub(super) node: NodeId,
-    pub(super) request: MoveRequest,
-    /// The shard data that a Freeze returned.
-    pub(super) content: Option<Content>,
 }
 
 /// A request.
@@ -69,18 +54,7 @@ pub(super) struct Call {
 pub(super) enum Answer {
     Ok,
     Executed,
-    /// Any other reply, with its name for reports.
-    Other(&'static str),
-}
-
-impl Answer {
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Answer::Ok => "Ok",
-            Answer::Executed => "Executed",
-            Answer::Other(name) => name,
-        }
-    }
+    Other,
 }
 
 #[derive(Clone)]
@@ -102,32 +76,6 @@ struct Operation {
     groups: BTreeSet<GroupId>,
 }
 
-/// An event that a report may show.
-pub(super) struct Note {
-    pub(super) at: Duration,
-    pub(super) node: NodeId,
-    pub(super) topic: Topic,
-    pub(super) who: String,
-    pub(super) what: String,
-}
-
-/// The subject of an event.
-#[derive(Clone, Copy, PartialEq)]
-pub(super) enum Topic {
-    /// A line of the configuration log with this configuration number.
-    List(u64),
-    Move(ShardId),
-    /// The reply to an Install that was already acknowledged.
-    InstalledAgain(ShardId),
-    /// The reply to a client's call with this ID.
-    Answer(NodeId, u64),
-    Attempt(TransactionId),
-    /// A crash or a restart.
-    Crash,
-    /// A change to the network, or the pause of a controller or a client.
-    Fault,
-}
-
 impl CallLog {
     pub(super) fn new(
         context: &Context,
@@ -135,7 +83,7 @@ impl CallLog {
         fakes: FakeServers,
         transactions: Option<Transactions>,
     ) -> CallLog {
-        let (names, migrations, list, calls, operations, confirmed, notes, steps) = Default::default();
+        let (names, migrations, list, calls, operations, confirmed) = Default::default();
         CallLog {
             context: context.clone(),
             groups,
@@ -147,8 +95,6 @@ impl CallLog {
             operations,
             sequence_numbers: RefCell::default(),
             confirmed,
-            notes,
-            steps,
             transactions,
         }
     }
@@ -201,32 +147,43 @@ impl CallLog {
             .collect()
     }
 
-    /// Records that a message was sent.
-    pub(super) fn note(&self, message: &Message<'_>, topic: Topic, what: impl FnOnce() -> String) {
-        if self.context.world().is_recording() {
-            let (at, node) = (self.context.world().now(), message.from.node);
-            let who = match topic {
-                Topic::List(_) => CONFIG_NODE.into(),
-                // The test sends its own requests from the configuration store's node.
-                _ => {
-                    [node, message.to].map(|end| self.name(end).replace(CONFIG_NODE, TEST_NODE)).join(" -> ")
-                }
+    /// The shard for which a client or controller has most often been refused since the call with ID `since`, or else
+    /// the last that it has asked for. `None` if it is waiting for the configuration log.
+    pub(super) fn awaited_shard(&self, by: NodeId, since: u64) -> Option<ShardId> {
+        let mut refusals = BTreeMap::new();
+        let mut last = None;
+        let mut is_reading = false;
+        for (_, call) in self.calls.borrow().range(since..).filter(|(_, call)| call.by == by) {
+            let is_served = matches!(call.answer, Some(Answer::Ok | Answer::Executed));
+            is_reading = matches!(call.asked, Asked::List(_)) && !is_served;
+            let shard = match &call.asked {
+                Asked::List(_) => continue,
+                Asked::Operation(args) => shard_of(&args.key),
+                Asked::MoveRequest(request) => request.shard,
+                Asked::Transaction(request) => request.shard,
             };
-            self.notes.borrow_mut().push(Note { at, node, topic, who, what: abbreviated(&what()).into() });
+            last = Some(shard);
+            if is_served {
+                refusals.remove(&shard);
+            } else {
+                *refusals.entry(shard).or_insert(0) += 1;
+            }
         }
+        let refused = refusals.into_iter().max_by_key(|&(_, count)| count).map(|(shard, _)| shard);
+        refused.or(last.filter(|_| !is_reading))
     }
 
-    /// Records that network faults have ended. Unlike `World::note_network`, this is not part of the trace hash.
-    pub(super) fn note_end_of_faults(&self, what: &str) {
-        self.note_fault(NodeId::TESTER, Topic::Fault, what);
+    /// Ends the run with a violation about a shard or, if `shard` is `None`, about the configuration log.
+    pub(super) fn fail(&self, violation: Violation, shard: Option<ShardId>) -> ! {
+        let shard = shard.filter(|&shard| shard < SHARDS);
+        self.fail_with(violation, Witness::Migrations, shard)
     }
 
-    /// Records a fault that the test injected into a node.
-    fn note_fault(&self, node: NodeId, topic: Topic, what: &str) {
-        if self.context.world().is_recording() {
-            let (at, who) = (self.context.world().now(), self.name(node));
-            self.notes.borrow_mut().push(Note { at, node, topic, who, what: what.into() });
+    pub(super) fn fail_with(&self, violation: Violation, witness: Witness, shard: Option<ShardId>) -> ! {
+        if let Some(shard) = shard {
+            self.context.trace().lock().failed_shard(shard);
         }
+        self.context.end_run(violation.about(witness))
     }
 
     fn draw(&self, MoveRequest { number, shard, group, .. }: MoveRequest, change: ShardChange) {
@@ -249,7 +206,6 @@ impl CallLog {
         } else if let Some((request, content)) = group.and_then(|group| move_request_in(body, group)) {
             let verdict = self.migrations.borrow_mut().send(&self.actor(by), request, content);
             if let Err(violation) = verdict.or_else(|violation| self.context.tolerate(violation)) {
-                self.note(message, Topic::Move(request.shard), || format!("sends {request}"));
                 self.fail(violation, Some(request.shard));
             }
             self.context.probe_operation(request.step.name());
@@ -321,7 +277,7 @@ impl CallLog {
             Asked::Transaction(request) => self.transaction_reply(message, request, body),
         };
         if let Some(call) = self.calls.borrow_mut().get_mut(&message.call) {
-            call.answer = answer.or(Some(Answer::Other("WrongLeader")));
+            call.answer = answer.or(Some(Answer::Other));
         }
     }
 
@@ -329,7 +285,7 @@ impl CallLog {
     /// sessions migrate.
     fn operation_answered(&self, message: &Message<'_>, args: &ExecuteArgs, outcome: &Outcome) -> Answer {
         if *outcome == Outcome::NotHere {
-            return Answer::Other("NotHere");
+            return Answer::Other;
         }
         self.confirmed.borrow_mut().insert(message.to);
         let shard = shard_of(&args.key);
@@ -343,8 +299,6 @@ impl CallLog {
         };
         let impossible =
             self.operations.borrow().get(&message.to).filter(is_impossible).map(|known| known.frozen);
-        let topic = impossible.map_or(Topic::Answer(message.to, message.call), |_| Topic::Move(shard));
-        self.note(message, topic, || format!("confirms {}, seq {}", call_of(args), args.number));
         let Some(frozen) = impossible else { return Answer::Executed };
         // The shard may have moved again since it left this group, so the latest Freeze may be another group's.
         let (group, latest) = (self.group_of(message.from.node), frozen.map_or(0, |request| request.number));
@@ -370,20 +324,9 @@ impl CallLog {
         request: MoveRequest,
         content: Option<&Content>,
     ) -> Answer {
-        let is_repeated = self.migrations().answered.contains(&request);
         if self.context.is_probing() {
             self.probe_step(request, content);
         }
-        let topic =
-            if is_repeated && request.step == Step::Install { Topic::InstalledAgain } else { Topic::Move };
-        self.note(message, topic(request.shard), || {
-            let again = if is_repeated { " again" } else { "" };
-            let nothing = if request.step == Step::Freeze { "None" } else { "Ok" };
-            format!(
-                "replies to {request}{again}: {}",
-                content.map_or(nothing.into(), |content| format!("{content:?}"))
-            )
-        });
         let shown = match request.step {
             Step::Freeze => {
                 self.migrations.borrow_mut().frozen(&self.name(message.from.node), request, content)
@@ -398,10 +341,6 @@ impl CallLog {
                 Step::Delete => ShardChange::Deleted,
             };
             self.draw(shown, change);
-            if self.context.world().is_recording() {
-                let (at, node, content) = (self.context.world().now(), message.from.node, content.cloned());
-                self.steps.borrow_mut().push(Acknowledged { at, node, request: shown, content });
-            }
         }
         Answer::Ok
     }
@@ -422,12 +361,7 @@ impl CallLog {
             let Some(line) = written.strip_suffix('\n').and_then(Line::parse) else {
                 damaged(format!("{by} appended {written:?}, which is not a complete configuration log line"))
             };
-            let (Line::Done(number) | Line::Config(labshard::Config { number, .. })) = line;
             let counts = self.migrations().counts(line);
-            let late = if counts { "" } else { ", which is ignored" };
-            self.note(message, Topic::List(number), || {
-                format!("{by} appends `{}`{late}", written.trim_end())
-            });
             if self.context.is_probing() {
                 self.probe_line(line, counts);
             }
@@ -460,17 +394,6 @@ impl Observer for CallLog {
             },
             What::NodeStarted { incarnation: 1, .. } => {
                 *self.names.borrow_mut() = self.context.world().names()
-            }
-            What::NodeStarted { node, .. } => self.note_fault(node, Topic::Crash, "restarts"),
-            What::Network { text } => {
-                self.note_fault(NodeId::TESTER, Topic::Fault, &with_message_names(text))
-            }
-            What::NodeCrashed { node, .. } => self.note_fault(node, Topic::Crash, "crashes"),
-            What::NodePaused { node } if self.group_of(node).is_none() => {
-                self.note_fault(node, Topic::Fault, "is paused")
-            }
-            What::NodeResumed { node } if self.group_of(node).is_none() => {
-                self.note_fault(node, Topic::Fault, "is resumed")
             }
             _ => {}
         }

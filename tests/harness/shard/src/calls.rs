@@ -92,7 +92,7 @@ impl ShardCluster {
         drop(history);
         let blocked = self.call_log.blocked_call(job.node).filter(|_| job.node != self.kit);
         let what = blocked.as_ref().map_or(what, |(what, _)| what.clone());
-        let (attempts, shard) = self.call_log.attempts(job.node, calls);
+        let shard = self.call_log.awaited_shard(job.node, calls);
         let is_blocked = job.call.rule == rule::CLIENT_FINDS_GROUP
             && blocked.is_none()
             && self.call_log.migrations().settled().is_none();
@@ -100,24 +100,27 @@ impl ShardCluster {
         let served = served.map_or(String::new(), |(group, _)| {
             format!("\nThe operation needs only {group}, and need not wait for the rest of the change.")
         });
-        let off: String = self.switched_off.iter().map(|group| format!("\n{group} is shut down.")).collect();
         let waiting = self.servers().flat_map(|node| self.world.thread_dump(node));
         let blocked_threads = waiting
             .filter(|one| one.reason == WaitReason::Lock || matches!(one.role, ThreadRole::Handler(_)));
         let mut stuck = Vec::from_iter(blocked_threads.map(|one| one.stuck));
         stuck.extend(self.world.waiting_threads(job.node));
         stuck.retain(|one| self.world.now() - one.since > limit / 2);
-        let seen = format!("{what} has not returned after {} s.", limit.as_secs());
-        let requests = attempts + &served + &off;
+        let mut seen = format!("{what} has not returned after {} s.{served}", limit.as_secs());
+        if let Some((id, shard)) =
+            blocked.as_ref().and_then(|(_, attempts)| self.call_log.first_lock(attempts))
+        {
+            seen +=
+                &format!("\nShard {shard} has voted Yes on {id:?}, and has acknowledged no Resolve for it.");
+        }
         let rule = if blocked.is_some() { rule::TRANSACTION_RETURNS } else { job.call.rule };
         self.call_log.context.involve(rule, [job.node].into_iter().filter(|&node| node != self.kit));
-        let violation =
-            |seen| Violation::new(rule, format!("{what} returns"), seen).at_line(blocking_line(&stuck));
+        let violation = Violation::new(rule, format!("{what} returns"), seen).at_line(blocking_line(&stuck));
         match blocked {
             Some((_, attempts)) if !attempts.is_empty() => {
-                self.call_log.fail_blocked(violation(seen), &attempts, &requests)
+                self.call_log.fail_transaction(violation, &attempts)
             }
-            _ => self.call_log.fail(violation(seen + &requests), shard),
+            _ => self.call_log.fail(violation, shard),
         }
     }
 

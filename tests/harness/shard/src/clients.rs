@@ -50,8 +50,7 @@ impl Client {
             None => self.call_log.record_plain(self.node, operation, || self.call(operation)),
         };
         if !self.call_log.take_confirmation(self.node) {
-            let (attempts, _) = self.call_log.attempts(self.node, first_call);
-            let seen = format!("{operation} returned, but no group executed it.{attempts}");
+            let seen = format!("{operation} returned, but no group executed it");
             let violation = Violation::new(
                 rule::OPERATION_NEEDS_ANSWER,
                 "the client retries until the reply is `Executed`",

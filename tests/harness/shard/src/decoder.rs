@@ -57,7 +57,7 @@ fn to_action(operation: &Operation) -> Action {
     }
 }
 
-fn to_attempt(id: TransactionId) -> Attempt {
+pub(crate) fn to_attempt(id: TransactionId) -> Attempt {
     Attempt { client: id.client.0, number: id.number }
 }
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use harness_core::Load;
 use harness_core::limits::ANSWER_WITHIN;
 use harness_core::nemesis::{Mix, Storm, scaled_stalls};
+use harness_core::{Fact, Load};
 use labkv::{PutAppendArgs, SwapArgs};
 use labrpc::channel::{self, Receiver};
 use labrpc::{
@@ -101,7 +101,7 @@ impl ShardCluster {
     /// Ends all network and server faults. Groups that were shut down stay down.
     pub fn heal(&mut self) {
         self.world.clear_rules();
-        self.call_log.note_end_of_faults("the network heals");
+        self.world.note_fact(NodeId::TESTER, || Fact::FaultsEnded("no further messages are lost or held"));
         self.step_stalls.span.set(None);
         self.world.release(|_| true);
         self.clusters.values().for_each(|cluster| cluster.borrow_mut().heal());

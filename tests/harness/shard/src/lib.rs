@@ -8,11 +8,9 @@
 mod balance;
 mod call_log;
 mod coverage;
-mod diagnosis;
 mod lines_in_flight;
 mod migrations;
 mod sequence_numbers;
-mod timeline;
 
 // Fake servers, scripted peers and generated inputs.
 mod aging;
@@ -308,14 +306,12 @@ impl ShardCluster {
     }
 
     fn check_history(&self) {
-        let illegal = if self.call_log.transactions.is_some() {
-            self.call_log.judge_transactions()
-        } else {
-            let history = self.history.borrow();
-            history.judge(|history, witness, end| self.call_log.explain(&self.checks, history, witness, end))
-        };
-        if let Some(violation) = illegal {
-            self.call_log.context.end_run(violation);
+        if self.call_log.transactions.is_some() {
+            return self.call_log.check_transactions();
+        }
+        let illegal = self.history.borrow().judge();
+        if let Some((violation, key)) = illegal {
+            self.call_log.fail(violation, Some(labshard::shard_of(&key)));
         }
     }
 
@@ -369,10 +365,8 @@ impl Observer for Dispatcher {
             What::Saved { node, .. } => [node, node],
             What::NodeStarted { node, .. } | What::NodeCrashed { node, .. } => [node, NodeId::TESTER],
             What::Network { .. } => {
-                self.monitors.iter().for_each(|monitor| monitor.note_network());
-                return self.call_log.observe(event);
+                return self.monitors.iter().for_each(|monitor| monitor.note_network());
             }
-            What::NodePaused { .. } | What::NodeResumed { .. } => return self.call_log.observe(event),
             _ => return,
         };
         let monitor_of = |node| {

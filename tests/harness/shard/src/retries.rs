@@ -2,6 +2,7 @@
 //!
 //! The cases rotate with the seed, so that any 20 consecutive seeds include all of them.
 
+use harness_core::Fact;
 use labcheck::KvInput;
 use labrpc::{Effect, Kinds, LinkRule, LinkRuleId, Links, NodeId, Request};
 use labshard::transactions::{DecideArgs, LockHolderArgs, Operation, PrepareArgs, ResolveArgs};
@@ -151,7 +152,7 @@ impl Retry<'_> {
         store.wait_until(&call, || call.is_over() || !world.held().is_empty());
         let is_sent = !world.held().is_empty();
         world.remove_rule(holding);
-        store.call_log.note_end_of_faults("no further messages are held");
+        world.note_fact(NodeId::TESTER, || Fact::FaultsEnded("no further messages are held"));
         let mut outage = vec![self.rule(Links::To(caller), Effect::Lose(1.0))];
         if self.fault == Fault::FormerLeader {
             for group in [X, Y] {

@@ -32,7 +32,7 @@ pub(crate) struct Page<'a> {
 }
 
 /// Extra information about a witness's operations that the history does not contain.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Background {
     /// Additional observations, in full sentences.
     pub seen: String,

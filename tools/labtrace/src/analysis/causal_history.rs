@@ -32,15 +32,8 @@ pub(super) struct RankedEvent {
     pub(super) is_essential: bool,
 }
 
-/// The events that led to the failure at `moment`, oldest first, each with its index and its description; only those
-/// that concern `group`, if given.
-pub(super) fn history(trace: &Trace, group: Option<Group>, moment: FailurePoint) -> Vec<(usize, String)> {
-    let (mut events, _) = ranked_events(trace, group, moment);
-    events.sort_by_key(|event| event.index);
-    events.iter().map(|event| (event.index, event.line.without_time())).collect()
-}
-
-/// The events of [`history`], least relevant first, and the causal chain.
+/// The events that led to the failure at `moment`, least relevant first, and the causal chain. They concern `group`, if
+/// given.
 pub(super) fn ranked_events(
     trace: &Trace,
     group: Option<Group>,
@@ -78,7 +71,8 @@ pub(super) fn ranked_events(
         HistoryBuilder::new(trace, end, culprit, chain, rivals, &causes, moment.is_about_clients);
     builder.focus(group, moment);
     let mut reported = builder.reported();
-    reported.retain(|event| !is_foreign(event.index));
+    reported
+        .retain(|event| !is_foreign(event.index) && (!moment.is_silence || is_awaited(trace, event.index)));
     reported.sort_by_key(|event| (event.weight, event.index));
     let notable_events = reported.iter().filter(|event| event.weight >= Weight::News).count();
     let shown = notable_events.clamp(LINES_MIN, LINES).min(reported.len());
@@ -89,6 +83,17 @@ pub(super) fn ranked_events(
         is_essential: event.weight >= Weight::Pinned,
     };
     (reported.iter().map(ranked).collect(), builder.chain)
+}
+
+/// False for an event outside the servers that the check is waiting for. Only changing members need this filter: a removed
+/// server may start elections for ever, and a learner's messages are few among the voters'.
+fn is_awaited(trace: &Trace, index: usize) -> bool {
+    let awaited = trace.involved();
+    let event = &trace.events[trace.send_event(index)];
+    let ends = [event.node, event.message().map_or(event.node, |message| message.to)];
+    !trace.is_reconfigurable
+        || awaited.len() < 2
+        || ends.iter().all(|node| *node == 0 || awaited.contains(node))
 }
 
 /// The events up to `end` that may change a server's behaviour, excluding the test's own actions. Only the

@@ -32,19 +32,20 @@ type Position = (usize, usize);
 /// The second part of an event's own position.
 const EVENT: usize = usize::MAX;
 
-/// The rows of `events`, with up to `count` facts that have a source line.
+/// The rows of `events`, with up to `count` facts that have a source line. `used` rows are taken by other sections.
 pub(super) fn with_facts(
     trace: &Trace,
     mut events: Vec<RankedEvent>,
     ranking: &Ranking<'_>,
     count: usize,
+    used: usize,
 ) -> Vec<Row> {
     let mut facts = ranking.best(count);
     facts.sort_by_key(|candidate| position(trace, &candidate.fact));
     let mut blocks = BTreeMap::new();
     facts.iter().for_each(|candidate| add_fact(trace, candidate, &mut blocks));
     events.retain(|event| event.is_essential || !ranking.is_incidental(event.index));
-    add_context(trace, events, &mut blocks);
+    add_context(trace, events, &mut blocks, used.min(ROWS / 2));
     let rows =
         |block: Block| [vec![Row::Event { index: block.event, line: block.heading }], block.rows].concat();
     blocks.into_values().flat_map(rows).collect()
@@ -162,8 +163,8 @@ pub(super) fn action(trace: &Trace, index: usize) -> &'static str {
 }
 
 /// Adds the most relevant of `events`, as far as there is room. A message is shown once.
-fn add_context(trace: &Trace, events: Vec<RankedEvent>, blocks: &mut BTreeMap<Position, Block>) {
-    let mut rows: usize = blocks.values().map(|block| 1 + block.rows.len()).sum();
+fn add_context(trace: &Trace, events: Vec<RankedEvent>, blocks: &mut BTreeMap<Position, Block>, used: usize) {
+    let mut rows = used + blocks.values().map(|block| 1 + block.rows.len()).sum::<usize>();
     for RankedEvent { index, line, is_essential } in events.into_iter().rev() {
         let is_same = |other: usize| trace.send_event(other) == trace.send_event(index);
         if let Some(block) = blocks.values_mut().find(|block| block.event.is_some_and(is_same)) {

@@ -10,6 +10,7 @@
 //! | no reaction to an input | see `handling` |
 //! | a thread is blocked, has exited, or keeps a caller waiting | that thread's last |
 //! | a request to a service goes wrong | see `service` |
+//! | a lock has two holders | see `lock` |
 
 use std::time::Duration;
 
@@ -48,7 +49,7 @@ pub(super) fn choose(
         && (question.symptom != Symptom::Timeout
             || rejected_call(trace, at).is_some_and(|call| call.node == node));
     evidence.extend(rejected.into_iter().chain(if is_alone { Vec::new() } else { find() }));
-    if evidence.is_empty() && question.is_action && question.timeline.is_none() {
+    if evidence.is_empty() && question.is_action && question.witness.is_none() {
         evidence.extend(last_write(trace, question, node, at));
     }
     complete(trace, question, evidence)
@@ -132,7 +133,7 @@ fn last_reply(trace: &Trace, node: usize, at: Duration) -> Option<usize> {
     })
 }
 
-fn exit(trace: &Trace, thread: usize) -> Option<Evidence> {
+pub(super) fn exit(trace: &Trace, thread: usize) -> Option<Evidence> {
     let at = seconds(trace.execution.threads[thread].ended?);
     let title = format!("with which {} exited, at {at}", thread_name(trace, thread));
     Some(Evidence::up_to(title, end_of_thread(trace, thread)?))
@@ -194,7 +195,12 @@ pub(super) fn waiting_thread(trace: &Trace, wait: &Wait) -> Option<Evidence> {
         }
         _ => None,
     };
-    Some(Evidence { remark: Some("waits here"), locked, ..Evidence::at_line(title, line, position) })
+    Some(Evidence {
+        remark: Some("waits here"),
+        is_waiting: wait.until.is_none(),
+        locked,
+        ..Evidence::at_line(title, line, position)
+    })
 }
 
 /// The wait at `line`, if a sleep or a timeout there has delayed a service's operation.

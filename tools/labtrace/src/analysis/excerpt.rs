@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::calls::{DEPTH_MAX, Steps, call, is_condition};
+use super::deciding::Deciding;
 use super::effects::{self, Effect};
 use super::piece::Evidence;
 use super::positions::{Position, step};
@@ -20,19 +21,24 @@ const ROWS_MAX: usize = 120;
 /// A longer argument is left out of the heading. It is usually the request, which the title names.
 const ARGUMENT_WIDTH: usize = 16;
 
-/// The section for some evidence, and the step at which the debugger should open.
-pub(super) fn section(
-    trace: &Trace,
-    question: Question<'_>,
-    evidence: &Evidence,
-) -> Option<(Section, Option<Position>)> {
+/// The code that a report shows for some evidence.
+pub(super) struct Code<'a> {
+    pub(super) section: Section,
+    /// The step at which the debugger should open.
+    pub(super) focus: Option<Position>,
+    pub(super) deciding: Option<Deciding<'a>>,
+}
+
+pub(super) fn code<'a>(trace: &'a Trace, question: Question<'_>, evidence: &Evidence) -> Option<Code<'a>> {
+    let mut deciding = None;
     let (name, mut outline, focus) = match evidence.end {
         Some(end) => {
             let (mut steps, is_whole) = call(trace, evidence.key.unwrap_or(end), end);
             let root = entry(trace, &steps, evidence.key.unwrap_or(end), end);
             steps.retain(|(_, step)| step.is_within(root));
             let has_gap = steps.iter().any(|(at, _)| trace.execution.steps[&at.activation].omitted > 0);
-            let (outline, focus) = outline(trace, question, evidence, root, &steps)?;
+            let (outline, focus, reads) = outline(trace, question, evidence, root, &steps)?;
+            deciding = Some(reads);
             (
                 Some(stack::call(trace, root, ARGUMENT_WIDTH)),
                 CallOutline { is_partial: !is_whole || has_gap, ..outline },
@@ -56,7 +62,7 @@ pub(super) fn section(
         let text = format!("the message was passed on at {}", evidence.relays.join(", and at "));
         rows.push(Row::Sentence { indent: 0, text });
     }
-    Some((Section::new(SectionKind::Code, &evidence.title, rows), focus))
+    Some(Code { section: Section::new(SectionKind::Code, &evidence.title, rows), focus, deciding })
 }
 
 fn row_at(trace: &Trace, location: &str) -> Option<OutlineRow> {
@@ -77,7 +83,7 @@ fn entry<'a>(trace: &'a Trace, steps: &Steps<'_>, key: Position, end: Position) 
                 == outer.map(|file| (file.is_rafts, file.is_kv_clients))
             && step(trace, key).is_within(pair[0])
             && others.all(|(_, step)| {
-                !is_condition(trace, step) && !trace.execution.statements[step.statement].is_write
+                !is_condition(trace, step) && trace.execution.statements[step.statement].writes.is_empty()
             })
     };
     stack[stack.len() - 1 - stack.windows(2).rev().take_while(hands_over).count()]
@@ -91,13 +97,13 @@ fn file_of<'a>(trace: &'a Trace, frame: &Frame) -> Option<&'a SourceFile> {
     trace.execution.files.iter().find(|file| file.path == trace.execution.functions[frame.function].file)
 }
 
-fn outline(
-    trace: &Trace,
+fn outline<'a>(
+    trace: &'a Trace,
     question: Question<'_>,
     evidence: &Evidence,
-    root: &Arc<Frame>,
-    steps: &Steps<'_>,
-) -> Option<(CallOutline, Position)> {
+    root: &'a Arc<Frame>,
+    steps: &Steps<'a>,
+) -> Option<(CallOutline, Position, Deciding<'a>)> {
     let effects = effects::of(trace, steps, question.moment.at);
     let folded = folded_calls(trace, question, evidence, steps, &effects);
     let mut tree = Tree { trace, root, nodes: Vec::new(), bodies: BTreeMap::new() };
@@ -152,9 +158,11 @@ fn outline(
     tree.nodes[end].row.remarks.extend(evidence.result.clone());
     // The state machine may have returned the reply to a caller that sends it after the outline's end.
     let reply = reply_among(evidence, steps).map(|at| node_at.get(&at).map_or(end, |&(node, _)| node));
-    let outline = tree.flatten(key, reply, end);
+    let (outline, kept) = tree.flatten(key, reply, end);
+    let rows: Vec<&[Position]> = kept.iter().map(|&node| &*tree.nodes[node].steps).collect();
+    let deciding = Deciding::new(trace, question, evidence, steps, &outline, &rows);
     let focus = tree.nodes[tree.decision(tree.last_statement(end)).unwrap_or(end)].position;
-    Some((outline, evidence.key.unwrap_or(focus)))
+    Some((outline, evidence.key.unwrap_or(focus), deciding))
 }
 
 /// The step that sent the rejected reply, if the outline is about that reply, and has reached its activation.
@@ -216,6 +224,8 @@ struct Node {
     statement: usize,
     frame: *const Frame,
     position: Position,
+    /// Its own steps, and those of the statements that share its row.
+    steps: Vec<Position>,
     /// The first statement that ran inside it.
     branch: Option<usize>,
 }
@@ -247,7 +257,8 @@ impl Tree<'_> {
             self.nodes[outer].branch = Some(statement);
         }
         body.push(self.nodes.len());
-        self.nodes.push(Node { row, statement, frame: Arc::as_ptr(frame), position, branch: None });
+        let frame = Arc::as_ptr(frame);
+        self.nodes.push(Node { row, statement, frame, position, steps: Vec::new(), branch: None });
         Some(self.nodes.len() - 1)
     }
 
@@ -273,9 +284,10 @@ impl Tree<'_> {
                 && row.values.iter().all(|old| values.iter().all(|new| new.site != old.site))
         });
         let node = shared.or_else(|| self.add_node(&step.frame, step.statement, at))?;
+        self.nodes[node].steps.push(at);
         let row = &mut self.nodes[node].row;
         row.values.extend(values);
-        row.is_write |= own.is_write;
+        row.is_write |= !own.writes.is_empty();
         if let Some(syntax) = row.syntax.as_mut().filter(|syntax| syntax.span != own.syntax.span) {
             syntax.uses.extend_from_slice(&own.syntax.uses);
         }
@@ -330,8 +342,8 @@ impl Tree<'_> {
         conditions.min_by_key(|&node| self.stack(node).position(is_running))
     }
 
-    /// The outline. Of the executions of a statement that took the same path, it has the last.
-    fn flatten(&self, key: Option<usize>, reply: Option<usize>, end: usize) -> CallOutline {
+    /// The outline, and the node of each of its rows. Of the executions of a statement that took the same path, it has the last.
+    fn flatten(&self, key: Option<usize>, reply: Option<usize>, end: usize) -> (CallOutline, Vec<usize>) {
         let decision = self.decision(key.unwrap_or(end));
         let essential = BTreeSet::from_iter(
             [key, reply, decision, Some(end)].into_iter().flatten().flat_map(|node| self.stack(node)),
@@ -357,13 +369,14 @@ impl Tree<'_> {
                 ..row.clone()
             }
         });
-        CallOutline {
+        let outline = CallOutline {
             rows: rows.collect(),
             key: key.map(renumber),
             reply: reply.map(renumber),
             end: renumber(end),
             decision: decision.map(renumber),
             ..CallOutline::default()
-        }
+        };
+        (outline, kept)
     }
 }

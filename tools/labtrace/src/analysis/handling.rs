@@ -87,7 +87,7 @@ fn is_relay(trace: &Trace, activation: usize) -> bool {
     !has_update
         && steps_of(trace, activation).iter().all(|step| {
             let statement = &trace.execution.statements[step.statement];
-            !statement.is_write
+            statement.writes.is_empty()
                 && (!is_condition(trace, step) || statement.syntax.kind == StatementKind::Refutable)
         })
 }

@@ -5,24 +5,29 @@
 mod anomalies;
 mod calls;
 mod causal_history;
+mod deciding;
 mod divergence;
 mod effects;
 mod events;
 mod evidence;
 mod excerpt;
+mod field_history;
 mod focus;
 mod group_table;
 mod handling;
 mod inputs;
 mod latency;
+mod lock;
 mod output;
 mod piece;
 mod positions;
 mod question;
 mod races;
 mod ranking;
+mod reads;
 mod relevance;
 mod replication;
+mod retries;
 mod rows;
 mod selection;
 mod server_table;
@@ -34,8 +39,8 @@ mod stalls;
 #[cfg(test)]
 mod tests;
 mod threads;
-mod timeline;
 mod wake_ups;
+mod witness;
 mod writes;
 
 use std::collections::BTreeSet;
@@ -44,8 +49,9 @@ use self::causal_history::ranked_events;
 pub use self::divergence::divergence;
 pub use self::positions::Position;
 pub(crate) use self::positions::{step_of_event, step_of_update};
-pub use self::question::{FailurePoint, Input, Question, Symptom, Timeline};
+pub use self::question::{FailurePoint, Input, LockParty, Question, Symptom, Witness};
 use self::ranking::Ranking;
+use self::reads::Reads;
 pub use self::selection::{Selection, select};
 pub use self::stack::describe_call;
 pub use self::threads::describe_idle;
@@ -102,49 +108,23 @@ fn longest_wait(trace: &Trace, question: Question<'_>, threads: Option<&Section>
 
 /// Runs every analysis that applies to a failure.
 pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
-    let Question { group, moment, timeline, .. } = question;
+    let Question { group, moment, .. } = question;
     let (mut ranked, chain) = ranked_events(trace, group, moment);
     let stuck = replication::stuck_follower(trace, question);
     // The round stands for all of its repetitions.
     ranked.retain(|event| !stuck.as_ref().is_some_and(|stuck| stuck.includes(trace, event.index)));
-    let mut events = match timeline {
-        Some(Timeline { events: [], .. }) => causal_history::history(trace, group, moment),
-        Some(timeline) => timeline.events.to_vec(),
-        None => Vec::new(),
+    let witnessed = question.witness.map(|witness| witness::select(trace, question, witness));
+    let witnessed = witnessed.filter(|selection| !selection.lines.is_empty());
+    let nodes = match &witnessed {
+        Some(selection) => suspects(trace, question, &selection.lines.keys().copied().collect::<Vec<_>>()),
+        None => suspects(trace, question, &chain),
     };
-    let indices = |events: &[(usize, String)]| Vec::from_iter(events.iter().map(|(index, _)| *index));
-    let nodes = suspects(trace, question, &if events.is_empty() { chain.clone() } else { indices(&events) });
     let threads = thread_section(trace, question, &nodes);
-    let mut service = service::explain(trace, question, nodes[0]);
+    let replicas = service::replicas(trace, question);
+    let mut service = replicas.as_ref().and_then(|replicas| service::explain(replicas, question, nodes[0]));
     let (life, copy) =
         service.as_mut().map_or((None, None), |service| (service.life.take(), service.copy.take()));
     let misuse = service.as_mut().and_then(|service| service.anomaly.take());
-    // A request's life says all that matters about a wrong result.
-    let has_tables = life.is_none() || question.symptom == Symptom::Timeout;
-    let reported_causes = if life.is_none() { &chain[..] } else { &[] };
-    let event_section = match (life, timeline) {
-        (Some(life), _) => {
-            events = events::described(&life.rows);
-            life
-        }
-        (None, Some(Timeline { title, lines, .. })) => {
-            Section::new(SectionKind::Events, title, timeline::annotate(trace, &indices(&events), lines))
-        }
-        (None, None) => {
-            let ranking = Ranking::new(trace, question, nodes[0], &chain);
-            let count = source_lines_left(trace, question, threads.as_ref());
-            let rows = events::with_facts(trace, ranked, &ranking, count);
-            events = events::described(&rows);
-            Section::new(SectionKind::Events, events::title(question), rows)
-        }
-    };
-    let stalls =
-        stalls::stalls(trace, group, moment.at, HARNESS, &[&indices(&events), reported_causes].concat());
-    let cluster =
-        Group { letter: PLAIN, first: 1, servers: if question.is_scripted { 1 } else { trace.servers } };
-    // Raft's state has no bearing on a service's wrong result.
-    let is_raft_relevant = !question.is_above_raft() || question.symptom == Symptom::Timeout;
-    let tabulated = group.or((!trace.has_groups()).then_some(cluster)).filter(|_| is_raft_relevant);
     let obstacle = match question.symptom {
         Symptom::Timeout => threads::obstacle(trace, question, &nodes),
         _ => None,
@@ -157,17 +137,61 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
             |wait| vec![wait],
         )
     };
-    let evidence = match service {
-        Some(service) if service.blames_a_vote => evidence::complete(trace, question, service.evidence),
-        _ => evidence::choose(trace, question, nodes[0], || {
+    let evidence = match (service, question.witness) {
+        (_, Some(Witness::Lock { parties, .. })) if !parties.is_empty() => {
+            lock::evidence(trace, parties, moment.at)
+        }
+        (Some(service), _) if service.blames_a_vote => evidence::complete(trace, question, service.evidence),
+        (service, _) => evidence::choose(trace, question, nodes[0], || {
             service.map_or_else(direct, |service| service.evidence)
         }),
     };
+    let mut code: Vec<_> =
+        evidence.iter().filter_map(|evidence| excerpt::code(trace, question, evidence)).collect();
+    let deciding: Vec<_> = code.iter_mut().filter_map(|code| code.deciding.take()).collect();
+    let reads = Reads::of(trace, question, replicas.as_ref(), &deciding);
+
+    let has_life = life.is_some();
+    let event_section = match (life.zip(replicas.as_ref()), witnessed) {
+        (Some((life, replicas)), _) => life.section(replicas, &reads),
+        (None, Some(selection)) => selection.section(trace, &reads),
+        (None, None) => {
+            let ranking = Ranking::new(trace, question, nodes[0], &chain, &reads);
+            let count =
+                source_lines_left(trace, question, threads.as_ref()).saturating_sub(reads.change_rows() / 2);
+            let rows = events::with_facts(trace, ranked, &ranking, count, reads.change_rows());
+            Section::new(SectionKind::Events, events::title(question), rows)
+        }
+    };
+    let events = events::described(&event_section.rows);
+    let mut reported: Vec<usize> = events.iter().map(|(index, _)| *index).collect();
+    if !has_life {
+        reported.extend(&chain);
+    }
+    // A stall inside Raft does not explain what a service's own code has done.
+    let is_ignored = |line: &str| {
+        line.starts_with(HARNESS) || (has_life && !code.is_empty() && trace.execution.is_rafts(line))
+    };
+    let stalls = stalls::stalls(trace, group, moment.at, is_ignored, &reported);
+    let is_timeout = question.symptom == Symptom::Timeout;
+    // A request's life says all that matters about a wrong result.
+    let has_tables = !has_life || is_timeout;
+    // The events of attempts have their requests, and the lock's clients send some all the time.
+    let is_retrying = is_timeout
+        && !has_life
+        && trace.is_client(nodes[0])
+        && question.witness.is_none_or(|witness| *witness == Witness::Migrations);
+    let cluster =
+        Group { letter: PLAIN, first: 1, servers: if question.is_scripted { 1 } else { trace.servers } };
+    // Raft's state has no bearing on a service's wrong result.
+    let is_raft_relevant = !question.is_above_raft() || is_timeout;
+    let tabulated = group.or((!trace.has_groups()).then_some(cluster)).filter(|_| is_raft_relevant);
     let tables = [
         stuck.map(|stuck| stuck.section),
         copy,
         stack::stack(trace, question),
         threads,
+        is_retrying.then(|| retries::retries(trace, nodes[0], moment.at)).flatten(),
         wake_ups::lost_wake_up(trace, moment.at),
         Some(Section::new(SectionKind::Stalled, "by the operating system before the failure", stalls))
             .filter(|_| evidence.iter().all(|one| one.stall.is_none())),
@@ -175,16 +199,11 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         (question.is_above_raft() && has_tables).then(|| shard_table::shard_table(trace, moment.at)),
         group_table::group_table(trace, moment.at).filter(|_| has_tables),
         tabulated.and_then(|group| server_table::servers(trace, group, moment.at)),
+        Some(output::output(trace, moment.at)),
     ];
-    let (code, steps): (Vec<_>, Vec<_>) =
-        evidence.iter().filter_map(|evidence| excerpt::section(trace, question, evidence)).unzip();
-    let tables = code
-        .into_iter()
-        .map(Some)
-        .chain(tables)
-        .chain([Some(output::output(trace, moment.at))])
-        .flatten()
-        .filter(|section| !section.rows.is_empty());
+    let focus = code.iter().find_map(|code| code.focus);
+    let code = code.into_iter().map(|code| code.section).chain(reads.sections());
+    let tables = code.chain(tables.into_iter().flatten()).filter(|section| !section.rows.is_empty());
     let notes =
         trace.omissions().iter().map(|omission| Section::new(SectionKind::Note, omission, Vec::new()));
     let mut anomalies =
@@ -197,7 +216,7 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         events,
         chain,
         nodes,
-        focus: steps.into_iter().flatten().next(),
+        focus,
         location: question.line.map(|line| evidence::without_column(line).into()),
     }
 }
@@ -211,7 +230,7 @@ fn rejected_event(trace: &Trace, question: Question<'_>, chain: &[usize]) -> Opt
             .index_of(Some(serial))
             .map(|event| if is_real(event) { event } else { trace.send_event(event) });
     }
-    if question.timeline.is_some() || (question.is_above_raft() && !trace.requests.list.is_empty()) {
+    if question.witness.is_some() || (question.is_above_raft() && !trace.requests.list.is_empty()) {
         return None;
     }
     // A script checks what it has received, whereas a cluster's checks see each event as it occurs.

@@ -26,6 +26,8 @@ pub(super) struct Evidence {
     pub(super) stall: Option<String>,
     /// What happened at its key, unless a change or a stall beside it shows that.
     pub(super) remark: Option<&'static str>,
+    /// True if the thread is still waiting at its key.
+    pub(super) is_waiting: bool,
     /// The step that took the lock for which its key waits.
     pub(super) locked: Option<Position>,
     /// What the call returned or replied.

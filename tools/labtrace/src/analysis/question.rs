@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::event::Term;
 use crate::groups::Group;
 use crate::meaning::Subject;
+use crate::requests::Attempt;
 
 /// How a violation shows, which decides what a report says about threads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -53,8 +54,8 @@ pub struct Question<'a> {
     pub is_scripted: bool,
     /// The number of source lines to aim for.
     pub source_lines: usize,
-    /// The events to show, if the test has selected them itself.
-    pub timeline: Option<Timeline<'a>>,
+    /// What the check has named, besides the operations of a checker's proof.
+    pub witness: Option<&'a Witness>,
     /// The input to which the violated rule requires a reaction.
     pub input: Option<Input>,
     pub is_panic: bool,
@@ -86,13 +87,40 @@ pub enum Input {
     AppliedEntry,
 }
 
-/// Events that a test has selected and formatted, in a type of the harness that is released.
-#[derive(Clone, Copy, Debug)]
-pub struct Timeline<'a> {
-    pub title: &'a str,
-    pub lines: &'a [String],
-    /// The index and the description of each event; empty if the lines are not events of the trace.
-    pub events: &'a [(usize, String)],
+/// What has broken a rule of lab 4 or of the lock. It chooses the events of a report.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Witness {
+    /// The lines of the configuration log, and the steps that have moved the failed shard, if there is one.
+    Migrations,
+    /// These attempts to commit a transaction.
+    Attempts(Vec<Attempt>),
+    /// The actions of the lock's clients.
+    Lock {
+        /// Those clients, and the resource that the lock protects.
+        nodes: Vec<usize>,
+        /// The IDs of the calls to the store by which the lock changed hands.
+        calls: Vec<u64>,
+        /// Whose code to show. If it is empty, the rule decides.
+        parties: Vec<LockParty>,
+    },
+}
+
+/// A client that may have broken a rule of the lock, by its node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LockParty {
+    /// It took the lock over.
+    Waiter(usize),
+    /// It had to renew its lease.
+    Renewer(usize),
+    /// Its `is_held` returned true.
+    Claimant(usize),
+}
+
+impl LockParty {
+    pub fn node(self) -> usize {
+        let (LockParty::Waiter(node) | LockParty::Renewer(node) | LockParty::Claimant(node)) = self;
+        node
+    }
 }
 
 impl Question<'_> {

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::focus::last_outage;
 use super::question::Question;
+use super::reads::Reads;
 use crate::event::{EventKind, Payload, Term};
 use crate::execution::{function_at, split};
 use crate::meaning::Subject;
@@ -76,10 +77,17 @@ pub(super) struct Ranking<'a> {
     events: usize,
     updates: usize,
     is_silence: bool,
+    reads: &'a Reads<'a>,
 }
 
 impl<'a> Ranking<'a> {
-    pub(super) fn new(trace: &'a Trace, question: Question<'a>, node: usize, chain: &[usize]) -> Ranking<'a> {
+    pub(super) fn new(
+        trace: &'a Trace,
+        question: Question<'a>,
+        node: usize,
+        chain: &[usize],
+        reads: &'a Reads<'a>,
+    ) -> Ranking<'a> {
         Ranking {
             trace,
             subjects: question.subjects,
@@ -89,6 +97,7 @@ impl<'a> Ranking<'a> {
             events: trace.events.partition_point(|event| event.at <= question.moment.at),
             updates: trace.updates.partition_point(|update| update.at <= question.moment.at),
             is_silence: question.moment.is_silence,
+            reads,
         }
     }
 
@@ -185,8 +194,9 @@ impl<'a> Ranking<'a> {
                     *score = 0;
                 }
             }
+            fields.retain(|(.., writes)| self.reads.admits(update, writes));
             fields.sort_by_key(|(score, ..)| -score);
-            let score = fields[0].0;
+            let Some(&(score, ..)) = fields.first() else { continue };
             if best.get(line).is_none_or(|&best| best < score) {
                 best.insert(line, score);
                 let shown = fields

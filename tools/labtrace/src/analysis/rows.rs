@@ -17,21 +17,22 @@ pub(super) fn located(trace: &Trace, level: Level, text: impl Into<String>, loca
     Detail::new(level, text).at(source(trace, location))
 }
 
-/// A row for the writes to each of some `fields`. The last names the statements that may have made the update.
-pub(super) fn changes(trace: &Trace, update: &Update, fields: &[&[Write]]) -> Vec<Row> {
-    let statements = |line: &str| Source {
-        alternatives: update
-            .statements
-            .iter()
-            .map(|other| other.to_string())
-            .filter(|other| other != line)
-            .collect(),
+/// The statements that may have made an update.
+pub(super) fn source_of(trace: &Trace, update: &Update) -> Option<Source> {
+    let line = update.line.as_deref()?;
+    let others = update.statements.iter().filter(|other| ***other != *line);
+    Some(Source {
+        alternatives: others.map(|other| other.to_string()).collect(),
         is_borrow: update.statements.is_empty() && !update.is_initial,
         ..source(trace, line)
-    };
+    })
+}
+
+/// A row for the writes to each of some `fields`. The last names the statements that may have made the update.
+pub(super) fn changes(trace: &Trace, update: &Update, fields: &[&[Write]]) -> Vec<Row> {
     let row = |(number, writes): (usize, &&[Write])| Row::Change {
         text: summarize(writes, VALUE_WIDTH),
-        source: update.line.as_deref().filter(|_| number == fields.len()).map(statements),
+        source: source_of(trace, update).filter(|_| number == fields.len()),
     };
     (1..).zip(fields).map(row).collect()
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::calls::activations_up_to;
 use super::evidence::rejected_call;
 use super::replication::stuck_follower;
-use super::{Question, service, suspects};
+use super::{Question, Witness, lock, service, suspects};
 use crate::execution::{Activation, Rejected};
 use crate::steps::{STEPS_MAX, TRIGGERS_MAX};
 use crate::trace::Trace;
@@ -33,8 +33,9 @@ pub struct Selection {
 
 /// The selection for a run that fails, or without a `question` ends, at time `focus`.
 pub fn select(trace: &Trace, question: Option<Question<'_>>, focus: Duration, is_full: bool) -> Selection {
-    let explanation =
-        question.and_then(|question| service::explain(trace, question, suspects(trace, question, &[])[0]));
+    let explanation = question.and_then(|question| {
+        service::explain(&service::replicas(trace, question)?, question, suspects(trace, question, &[])[0])
+    });
     let mut events = explanation.map(|explanation| explanation.suspects).unwrap_or_default();
     let origin = events.first().map(|&event| trace.sources[event].serial);
     if let Some(Rejected::Event(serial)) = trace.involved.rejected {
@@ -54,7 +55,12 @@ pub fn select(trace: &Trace, question: Option<Question<'_>>, focus: Duration, is
             && trace.involved.nodes.contains(&trace.execution.threads[one.thread].node)
     };
     let client = trace.execution.activations.iter().rfind(is_waiting).map(|one| one.id);
-    suspects.extend(call.into_iter().chain(client).flat_map(|last| activations_up_to(trace, last)));
+    let parties = match question.and_then(|question| question.witness) {
+        Some(Witness::Lock { parties, .. }) => lock::activations(trace, parties, focus),
+        _ => Vec::new(),
+    };
+    let calls = call.into_iter().chain(client).chain(parties);
+    suspects.extend(calls.flat_map(|last| activations_up_to(trace, last)));
     let recent = if is_full { FULL_PROBES } else { RECENT_PROBES };
     Selection { activations: activations_to_record(trace, focus, suspects, recent), origin }
 }

@@ -23,17 +23,16 @@ const ACTS_WITHIN: Duration = Duration::from_millis(5);
 /// The thread on which the harness calls `get_state`.
 const GET_STATE: &str = "'get_state'";
 
-/// The rows of [`Trace::stalls_in`]. `events` are those that the report shows.
+/// The rows for the stalls up to `end`, except those at the lines that `is_ignored`. `events` are those that the report shows.
 pub(super) fn stalls(
     trace: &Trace,
     group: Option<Group>,
     end: Duration,
-    except: &str,
+    is_ignored: impl Fn(&str) -> bool,
     events: &[usize],
 ) -> Vec<Row> {
     // A thread that is still stalled has done no harm yet.
-    let counts =
-        |stall: &Stall| stall.until <= end && stall.then.is_some() && !stall.line.starts_with(except);
+    let counts = |stall: &Stall| stall.until <= end && stall.then.is_some() && !is_ignored(&stall.line);
     let mut stalls: Vec<(&Event, &Stall)> = trace
         .events
         .iter()

@@ -30,12 +30,13 @@ impl Trace {
     pub(crate) fn events_in(&self, group: Option<Group>, moment: FailurePoint) -> CausalHistory {
         let (mut events, chain) = causal_history::ranked_events(self, group, moment);
         events.sort_by_key(|event| event.index);
+        let told = events.iter().map(|event| (event.index, event.line.without_time())).collect();
         let lines: Vec<Line> = events.into_iter().map(|event| event.line).collect();
-        CausalHistory { lines: in_columns(&lines), told: causal_history::history(self, group, moment), chain }
+        CausalHistory { lines: in_columns(&lines), told, chain }
     }
 
     pub(crate) fn stalls_behind(&self, end: Duration, except: &str, events: &[usize]) -> Vec<String> {
-        lines_of(&stalls::stalls(self, None, end, except, events))
+        lines_of(&stalls::stalls(self, None, end, |line| line.starts_with(except), events))
     }
 
     /// The table of a group's servers, after the phrase that says where its values come from.

@@ -135,7 +135,7 @@ pub struct TraceFile {
     /// The values of the statements that ran, and their call stacks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub steps: Option<steps::Steps>,
-    /// The servers involved in the failure, and its usual causes.
+    /// The servers involved in the failure, and the line that it names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Diagnosis>,
     /// The verdict's report as data. Older traces have only its text.
@@ -150,8 +150,6 @@ pub struct Diagnosis {
     pub nodes: Vec<usize>,
     /// True if the test gave up waiting for them.
     pub is_timeout: bool,
-    /// The mistakes that usually violate the rule in this stage.
-    pub causes: Vec<String>,
     /// The `path:line` of the student's code at which the run failed, if the check or the simulator has named one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub location: Option<String>,

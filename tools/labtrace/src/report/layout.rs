@@ -85,6 +85,7 @@ fn label(kind: SectionKind) -> &'static str {
         SectionKind::Copy => "copy",
         SectionKind::Proof => "proof",
         SectionKind::Code => "code",
+        SectionKind::State => "state",
         SectionKind::Output => "output",
         SectionKind::Stack => "stack",
         SectionKind::Setup => "setup",
@@ -257,7 +258,7 @@ fn indentation(level: Level) -> &'static str {
 
 /// The offset of the last column that begins near the start of an aligned line, or 0.
 ///
-/// Only spaces reveal it, because the reports of old traces, and the released `Timeline::lines`, are plain text.
+/// Only spaces reveal it, because a checker's proof and the reports of old traces are plain text.
 fn last_column(line: &str) -> usize {
     const OFFSET_MAX: usize = 24;
     let bytes = line.as_bytes();

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::wrap::{LongWords, display_width, prefix_within, wrap_line};
-use crate::shorten::{abridged, distinct};
+use crate::shorten::{CUT, abridged, distinct};
 use crate::steps::{Site, SiteKind};
 use crate::syntax::encloses;
 
@@ -164,7 +164,8 @@ pub(super) fn between(source: &[String], from: Point, to: Point) -> String {
 fn within(text: &str, width: usize) -> String {
     match display_width(text) <= width {
         true => text.into(),
-        false => [prefix_within(text, width.saturating_sub(2)), prefix_within("..", width)].concat(),
+        false => [prefix_within(text, width.saturating_sub(display_width(CUT))), prefix_within(CUT, width)]
+            .concat(),
     }
 }
 
@@ -233,7 +234,7 @@ mod tests {
         let values = [(Local, "one", "Some(12345)"), (Local, "two", long.as_str())];
         assert_eq!(
             rows("\t\t\t\tlet (one, two) = f();", 40, &values)[1..],
-            ["     ^ Some(12345)".to_owned(), format!("          ^ {}..", &long[..26])]
+            ["     ^ Some(12345)".to_owned(), format!("          ^ {}[…]", &long[..25])]
         );
         for width in 12..60 {
             assert!(

@@ -100,6 +100,8 @@ pub enum SectionKind {
     Time,
     Stalled,
     Code,
+    /// The fields that the code has read.
+    State,
     Setup,
     Stack,
     Threads,
@@ -129,7 +131,7 @@ pub enum Row {
         indent: usize,
         text: String,
     },
-    /// A line that a released type carries as text, already aligned with its neighbours.
+    /// A line of a checker's proof or of an old report, already aligned with its neighbours.
     Preformatted(String),
     /// A fault of a storm, or a step of a model-based test.
     Step {

@@ -87,7 +87,7 @@ pub(crate) struct SentRequest {
     pub(crate) request: Request,
     pub(crate) text: Box<str>,
     pub(crate) client: usize,
-    first_sent: Duration,
+    pub(crate) first_sent: Duration,
     last_sent: Duration,
     sends: usize,
     has_reply: bool,
@@ -122,6 +122,16 @@ impl Action {
     pub(crate) fn written(&self) -> Option<&str> {
         match self {
             Action::Put(value) | Action::Append(value) | Action::Swap { new: value, .. } => Some(value),
+            _ => None,
+        }
+    }
+
+    /// The attempt, if this is a step of two-phase commit.
+    pub(crate) fn attempt(&self) -> Option<Attempt> {
+        match *self {
+            Action::Prepare { attempt, .. } | Action::Decide(attempt, _) | Action::Resolve(attempt, _) => {
+                Some(attempt)
+            }
             _ => None,
         }
     }

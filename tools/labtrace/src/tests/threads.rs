@@ -1,7 +1,7 @@
 //! The analyses of threads, on hand-built executions.
 
 use super::*;
-use crate::analysis::{Timeline, analyze};
+use crate::analysis::analyze;
 use crate::execution::{Execution, Involvement, Thread, Wait, WaitKind};
 use crate::report::{Section, SectionKind, lines_of};
 
@@ -78,15 +78,4 @@ fn only_a_thread_that_waits_for_a_notification_is_woken_in_a_rerun() {
     assert_eq!(crate::analysis::wake_ups_to_try(&trace, MS(1_000)), [(1, MS(975))]);
     let timeout = Question { symptom: Symptom::Timeout, ..question(1_000) };
     assert_eq!(section(&trace, timeout, SectionKind::WakeUp), None, "no rerun has shown anything");
-}
-
-#[test]
-fn a_timeline_that_the_test_has_selected_is_kept_as_it_is() {
-    let mut script = Script::new();
-    script.store(10, 1, 0, 1, &[1]);
-    let (lines, events) = (["0.010000  S0  sends".to_owned()], [(0, "S0  sends".to_owned())]);
-    let timeline = Some(Timeline { title: "of shard 3", lines: &lines, events: &events });
-    let (trace, question) = (script.finish(), Question { timeline, ..question(20) });
-    assert_eq!(analyze(&trace, question).events, events);
-    assert_eq!(lines_of(&section(&trace, question, SectionKind::Events).unwrap().rows), lines);
 }

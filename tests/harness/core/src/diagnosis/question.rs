@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use labtrace::analysis::{Analysis, Question, Symptom, Timeline, analyze};
+use labtrace::analysis::{Analysis, Question, Symptom, analyze};
 use labtrace::{FailurePoint, Subject, Trace};
 
 use crate::nodes::node_of;
@@ -26,9 +26,9 @@ pub(super) fn question<'a>(violation: &'a Violation, trace: &Trace, is_scripted:
     let (details, is_action) = (&violation.details, violation.rule.is_about_action());
     // The server or client that failed on its own, for example by panicking.
     let node = details.by.map(|by| node_of(by).0 as usize).filter(|&node| node < trace.names.len());
-    // A violation that comes with the timeline of a shard or of the configuration log concerns several groups.
+    // A violation that is about a shard, the configuration log or a transaction concerns several groups.
     let of_node = node.and_then(|node| trace.groups().find(|group| group.has(node)));
-    let group = of_node.or(trace.failed_group()).filter(|_| details.timeline.title.is_none());
+    let group = of_node.or(trace.failed_group()).filter(|_| details.witness.is_none());
     let is_between_groups = trace.has_groups() && group.is_none();
     // If a script waits before checking, the last event is not necessarily the one that broke the rule.
     let last = trace.events.iter().rfind(|event| event.node > 0 && event.at <= violation.at);
@@ -51,18 +51,17 @@ pub(super) fn question<'a>(violation: &'a Violation, trace: &Trace, is_scripted:
         (subjects, _) => subjects,
     };
     let source_lines = SOURCE_LINES - usize::from(node.is_some() && details.line.is_some());
-    let (symptom, timeline) = (symptom(violation), timeline(violation));
     let (input, is_panic) = (violation.rule.input(), violation.rule.id() == rule::NO_PANIC.id());
     let line = details.line.as_deref().filter(|line| is_students(line));
     Question {
         group,
         moment,
         subjects,
-        symptom,
+        symptom: symptom(violation),
         is_action,
         is_scripted,
         source_lines,
-        timeline,
+        witness: details.witness.as_ref(),
         input,
         is_panic,
         line,
@@ -78,12 +77,4 @@ pub(super) fn symptom(violation: &Violation) -> Symptom {
         _ if violation.rule == rule::WORK_IS_BOUNDED && violation.details.line.is_none() => Symptom::Timeout,
         symptom => symptom,
     }
-}
-
-/// The events to show, if the test has selected them.
-fn timeline(violation: &Violation) -> Option<Timeline<'_>> {
-    let timeline = &violation.details.timeline;
-    let title =
-        timeline.title.as_deref().or((!timeline.lines.is_empty()).then_some("during these operations"))?;
-    Some(Timeline { title, lines: &timeline.lines, events: &timeline.told })
 }

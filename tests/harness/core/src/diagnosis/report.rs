@@ -1,7 +1,7 @@
 //! Assembles a failure report: the violation, the analyses of its trace, and the commands that replay the run.
 
 use labgrading::{Class, Test};
-use labtrace::analysis::{Analysis, Position, Symptom};
+use labtrace::analysis::{Analysis, LockParty, Position, Symptom, Witness};
 use labtrace::report::{Heading, Leads, Report, Row, Section, SectionKind};
 use labtrace::{Diagnosis, Run, TraceFile, Verdict, seconds};
 
@@ -73,9 +73,8 @@ impl StoredFailure {
                 .passing_run
                 .map(|passing_run| (passing_run.event, passing_run.lines().join("\n"))),
         };
-        let Leads { causes, .. } = std::mem::take(&mut report.leads);
-        let diagnosis =
-            Diagnosis { nodes, is_timeout: symptom(violation) == Symptom::Timeout, causes, location };
+        report.leads = Leads::default();
+        let diagnosis = Diagnosis { nodes, is_timeout: symptom(violation) == Symptom::Timeout, location };
         StoredFailure { verdict, diagnosis, report, focus }
     }
 }
@@ -126,7 +125,10 @@ pub(crate) fn report(
 
 fn leads(test: &Test, violation: &Violation, details: RunDetails<'_>) -> Leads {
     let part = violation.details.line.as_deref().map(part_of);
-    let facts = Facts { part, is_self_deadlock: details.is_self_deadlock, seen: &violation.seen };
+    let is_holders_fault = matches!(&violation.details.witness, Some(Witness::Lock { parties, .. })
+        if matches!(parties[..], [LockParty::Renewer(_)]));
+    let facts =
+        Facts { part, is_self_deadlock: details.is_self_deadlock, is_holders_fault, seen: &violation.seen };
     Leads {
         causes: violation.rule.usual_causes(test.stage(), facts).into_iter().map(String::from).collect(),
         is_in_setup: details.is_in_setup,

@@ -7,7 +7,6 @@
 mod client;
 mod compaction;
 mod coverage;
-mod diagnosis;
 mod request_log;
 mod scenarios;
 mod stalls;
@@ -24,7 +23,7 @@ use std::time::Duration;
 
 use harness_core::limits::{OPERATION_WITHIN, POLL_INTERVAL};
 use harness_core::{
-    Context, OperationKind, Step, SystemUnderTest, Task, Timeline, Violation, blocking_line, node_of, rule,
+    Context, OperationKind, Step, SystemUnderTest, Task, Violation, blocking_line, node_of, rule,
 };
 use harness_raft::{Cluster, Monitor, RaftProgress};
 use labcheck::{KvInput, OpId};
@@ -40,8 +39,6 @@ use self::client::ClientNode;
 pub use self::client::{Client, Pending};
 pub(crate) use self::client::{Slot, start_client};
 use self::coverage::RequestProbes;
-use self::diagnosis::Evidence;
-use self::request_log::tally;
 pub(crate) use self::request_log::{Outcome, RequestLog, SentRequest};
 pub(crate) use self::workload::REQUESTS;
 pub use self::workload::Use;
@@ -120,8 +117,8 @@ impl KvCluster {
         (0..self.clients.len()).for_each(|client| self.connect_client(Client(client), &all));
     }
 
-    /// Adds `explanation` to the report if the history is not linearizable. The explanation describes the part of the
-    /// test's scenario that may have triggered the failure.
+    /// Adds `explanation` to the report if the history is not linearizable. Any operation of the run may be the
+    /// wrong one, so state only what the test has done or observed.
     pub fn explain(&mut self, explanation: impl Into<Cow<'static, str>>) {
         self.explanation = explanation.into();
     }
@@ -145,15 +142,8 @@ impl KvCluster {
 
     /// Checks the history, and runs the service's final checks.
     pub fn check_results(&self) {
-        let illegal = self.history.borrow().judge(|history, witness, end| {
-            let writer = self.context().trace().lock();
-            let evidence = Evidence::new(history, &self.calls, &self.checks, writer.trace());
-            let requested = evidence.requested(&witness.operations);
-            let repeated = evidence.repeated_put(&requested, end);
-            let known = evidence.diagnose(witness, &requested, repeated.as_ref(), end);
-            (Some(known), Timeline::default())
-        });
-        if let Some(violation) = illegal {
+        let illegal = self.history.borrow().judge();
+        if let Some((violation, _)) = illegal {
             let parts = [violation.seen.as_str(), &self.explanation];
             let seen = parts.map(str::trim).join("\n\n");
             self.context().end_run(Violation { seen: seen.trim_end().into(), ..violation });
@@ -331,7 +321,7 @@ impl KvCluster {
                 rule::OPERATION_NEEDS_MAJORITY,
                 format!("S{server} replied Ok although it cannot reach a majority"),
             ),
-            None => (rule::OPERATION_NEEDS_ANSWER, format!("no server replied Ok; {}", tally("it", &asked))),
+            None => (rule::OPERATION_NEEDS_ANSWER, "no server replied Ok".into()),
         };
         self.servers.fail(
             rule,
@@ -366,12 +356,7 @@ impl KvCluster {
         let violation = Violation::new(
             rule::OPERATION_RETURNS,
             format!("{operation}, invoked at {:.3} s, returns", begun.as_secs_f64()),
-            format!(
-                "{operation} has not returned after {} s without faults.\nThe client is still waiting; \
-                 {}.",
-                OPERATION_WITHIN.as_secs(),
-                tally("it", asked)
-            ),
+            format!("{operation} has not returned after {} s without faults", OPERATION_WITHIN.as_secs()),
         );
         let line = blocking_line(if blockers.is_empty() { &shown } else { &blockers });
         violation.at_line(line)

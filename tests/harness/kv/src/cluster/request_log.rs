@@ -1,10 +1,6 @@
-//! A log of client requests and server replies.
-//!
-//! A history contains only what the client functions returned. If a result is wrong or an operation never returns,
-//! the report uses the messages between the client and the servers to explain why.
+//! A log of client requests and server replies, for the checks and tests that need more than the clients' results.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::hash::{BuildHasherDefault, DefaultHasher};
 use std::ops::Range;
 use std::rc::Rc;
@@ -31,8 +27,6 @@ struct State {
     asked: Vec<SentRequest>,
     /// The requests that servers have received but not yet replied to, in delivery order.
     in_progress: Vec<InProgress>,
-    /// The number of messages that each server has received from other servers.
-    heard: Vec<u64>,
     /// The first client node to use each (client ID, sequence number) pair. The order does not matter.
     #[expect(clippy::disallowed_types, reason = "its hasher is fixed")]
     named: std::collections::HashMap<(u64, u64), NodeId, BuildHasherDefault<DefaultHasher>>,
@@ -51,18 +45,9 @@ pub(crate) struct SentRequest {
     pub(crate) call: u64,
     /// When it was sent.
     pub(crate) at: Duration,
-    /// The client ID in the request.
-    pub(crate) by: Option<ClientId>,
-    /// The sequence number in the request.
-    pub(crate) number: u64,
+    /// The arguments, if it is a swap.
+    pub(crate) swap: Option<Box<SwapArgs>>,
     pub(crate) end: Outcome,
-    /// When the server sent each `Ok` reply, whether or not it arrived.
-    pub(crate) ok_sent_at: Vec<Duration>,
-    /// True if the server received no message from another server while handling the request, and so cannot have
-    /// committed it.
-    pub(crate) is_answered_alone: bool,
-    /// How many times the request was delivered. The network may duplicate it.
-    pub(crate) arrivals: usize,
 }
 
 /// Two clients that both used this client ID and sequence number.
@@ -82,8 +67,8 @@ pub(crate) enum Outcome {
     Unanswered,
     /// The server was not the leader.
     Refused,
-    /// The server replied `Ok` at this time, with a value for a get or a swap.
-    Ok { value: Option<String>, at: Duration },
+    /// The server replied `Ok`, with a value for a get or a swap.
+    Ok { value: Option<String> },
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -92,8 +77,6 @@ struct InProgress {
     kind: &'static str,
     call: u64,
     delivery: u64,
-    /// The number of messages that the server had received from other servers.
-    heard: u64,
 }
 
 /// When a server became leader, as inferred from its messages.
@@ -107,10 +90,7 @@ pub(crate) struct Leadership {
 impl RequestLog {
     /// An observer for a service with `servers` servers.
     pub(crate) fn new(servers: usize) -> Rc<RequestLog> {
-        Rc::new(RequestLog {
-            servers,
-            seen: RefCell::new(State { heard: vec![0; servers], ..State::default() }),
-        })
+        Rc::new(RequestLog { servers, seen: RefCell::default() })
     }
 
     /// A client's requests with call IDs in this range.
@@ -180,8 +160,7 @@ impl RequestLog {
                 }
             }
             Leg::Request if self.is_client(sender) && self.is_server(message.to) => {
-                let name = message.body.and_then(name_of);
-                if let Some((by, number)) = name {
+                if let Some((by, number)) = message.body.and_then(name_of) {
                     let first = *seen.named.entry((by.0, number)).or_insert(sender);
                     if first != sender {
                         let clients = [first.min(sender), first.max(sender)];
@@ -189,75 +168,41 @@ impl RequestLog {
                         seen.duplicate_id.get_or_insert(DuplicateId { clients, by, number });
                     }
                 }
-                let (by, number) = name.unzip();
                 seen.asked.push(SentRequest {
                     client: sender,
                     server: server_of(message.to),
                     kind: message.kind,
                     call: message.call,
                     at,
-                    by,
-                    number: number.unwrap_or(0),
+                    swap: message.body.and_then(|body| body.as_any().downcast_ref()).cloned().map(Box::new),
                     end: Outcome::Open,
-                    ok_sent_at: Vec::new(),
-                    is_answered_alone: false,
-                    arrivals: 0,
                 });
             }
             Leg::Reply if self.is_client(message.to) => {
-                let Some(place) = seen.in_progress.iter().position(|work| work.delivery == message.delivery)
-                else {
-                    return;
-                };
-                let work = seen.in_progress.remove(place);
-                let is_alone = seen.heard_by(work.server) == work.heard;
-                if let Some(asked) = seen.asked(work.call) {
-                    asked.is_answered_alone = is_alone;
-                    if message.body.is_some_and(is_ok) {
-                        asked.ok_sent_at.push(at);
-                    }
-                }
+                seen.in_progress.retain(|work| work.delivery != message.delivery);
             }
             _ => {}
         }
     }
 
-    fn delivered(&self, message: &Message<'_>, at: Duration) {
-        let client = match message.leg {
-            Leg::Request => message.from.node,
-            Leg::Reply => message.to,
-        };
-        let mut seen = self.seen.borrow_mut();
-        if !self.is_client(client) {
-            if self.is_server(message.to) {
-                seen.heard[server_of(message.to)] += 1;
-            }
-            return;
-        }
+    fn delivered(&self, message: &Message<'_>) {
+        let Message { kind, call, delivery, .. } = *message;
         match message.leg {
-            Leg::Request => {
-                let Message { kind, call, delivery, .. } = *message;
+            Leg::Request if self.is_client(message.from.node) => {
                 let server = server_of(message.to);
-                let heard = seen.heard_by(server);
-                seen.in_progress.push(InProgress { server, kind, call, delivery, heard });
-                if let Some(asked) = seen.asked(call) {
-                    asked.arrivals += 1;
+                self.seen.borrow_mut().in_progress.push(InProgress { server, kind, call, delivery });
+            }
+            Leg::Reply if self.is_client(message.to) => {
+                if let Some(end) = message.body.and_then(end_of) {
+                    self.seen.borrow_mut().end(call, end);
                 }
             }
-            Leg::Reply => {
-                if let Some(end) = message.body.and_then(|body| end_of(body, at)) {
-                    seen.end(message.call, end);
-                }
-            }
+            _ => {}
         }
     }
 }
 
 impl State {
-    fn heard_by(&self, server: ServerId) -> u64 {
-        self.heard.get(server).copied().unwrap_or(0)
-    }
-
     /// The request with this call ID.
     fn asked(&mut self, call: u64) -> Option<&mut SentRequest> {
         // Call IDs are distinct, so the request is at most this far from the end. Most calls are recent.
@@ -278,7 +223,7 @@ impl Observer for RequestLog {
     fn observe(&self, event: &Event<'_>) {
         match event.what {
             What::Sent(message) => self.sent(message, event.at),
-            What::Delivered(message) => self.delivered(message, event.at),
+            What::Delivered(message) => self.delivered(message),
             What::Unanswered { call, .. } => self.seen.borrow_mut().end(*call, Outcome::Unanswered),
             What::NodeCrashed { node, .. } if self.is_server(*node) => {
                 let server = server_of(*node);
@@ -287,40 +232,6 @@ impl Observer for RequestLog {
             _ => {}
         }
     }
-}
-
-/// Summarizes requests: `it sent 3 requests: S0 replied WrongLeader (2 times), S2 did not reply`.
-pub(crate) fn tally(subject: &str, asked: &[SentRequest]) -> String {
-    let mut servers: BTreeMap<ServerId, [usize; 4]> = BTreeMap::new();
-    for one in asked {
-        let place = match one.end {
-            Outcome::Ok { .. } => 0,
-            Outcome::Refused => 1,
-            Outcome::Unanswered => 2,
-            Outcome::Open => 3,
-        };
-        servers.entry(one.server).or_default()[place] += 1;
-    }
-    const DID: [&str; 4] = ["replied Ok", "replied WrongLeader", "did not reply", "has not replied yet"];
-    let said = servers.iter().flat_map(|(server, counts)| {
-        let counts = counts.iter().zip(DID).filter(|(count, _)| **count > 0);
-        counts.map(move |(&count, did)| match count {
-            1 => format!("S{server} {did}"),
-            _ => format!("S{server} {did} ({count} times)"),
-        })
-    });
-    let said: Vec<String> = said.collect();
-    match asked.len() {
-        0 => format!("{subject} sent no request"),
-        1 => format!("{subject} sent one request, and {}", said.join(", ")),
-        count => format!("{subject} sent {count} requests: {}", said.join(", ")),
-    }
-}
-
-fn is_ok(reply: &dyn Body) -> bool {
-    let reply = reply.as_any();
-    reply.downcast_ref().is_some_and(GetReply::is_ok)
-        || reply.downcast_ref().is_some_and(PutAppendReply::is_ok)
 }
 
 fn term_of_leader(body: &dyn Body) -> Option<Term> {
@@ -337,7 +248,7 @@ fn name_of(body: &dyn Body) -> Option<(ClientId, u64)> {
     get.or_else(write).or_else(|| body.downcast_ref::<SwapArgs>().map(|args| (args.client, args.number)))
 }
 
-fn end_of(body: &dyn Body, at: Duration) -> Option<Outcome> {
+fn end_of(body: &dyn Body) -> Option<Outcome> {
     let body = body.as_any();
     // `SwapReply` and `GetReply` are the same type.
     let value = match (body.downcast_ref::<GetReply>(), body.downcast_ref::<PutAppendReply>()) {
@@ -346,5 +257,5 @@ fn end_of(body: &dyn Body, at: Duration) -> Option<Outcome> {
         (None, None) => return None,
         _ => return Some(Outcome::Refused),
     };
-    Some(Outcome::Ok { value, at })
+    Some(Outcome::Ok { value })
 }

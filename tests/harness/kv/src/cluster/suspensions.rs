@@ -67,12 +67,8 @@ impl KvCluster {
     fn pool(&mut self) -> Pool<'_> {
         self.heal();
         self.check_results();
-        self.explain(
-            "
-This test deposes and re-elects leaders while their handlers still wait. Another
-leader may have replaced their entries. That an index is applied on a leader
-does not prove that it holds the handler's own operation.",
-        );
+        // An explanation is about the part of the test that has just passed.
+        self.explain("");
         Pool { kv: self, clients: Vec::new() }
     }
 }

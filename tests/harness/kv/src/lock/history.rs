@@ -3,23 +3,24 @@
 //! The checks cover only what the contract promises. A thread can stall between reading the clock and returning, so a
 //! call is compared only with calls that completed before it was invoked, never with concurrent ones.
 
+mod blame;
 mod progress;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Debug, Formatter};
 use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
 use harness_core::rule::{self, Rule};
-use harness_core::{Context, Details, Timeline, Violation};
+use harness_core::{Context, Violation};
 use labkv::Token;
 use labrpc::NodeId;
-use labtrace::{Line, in_columns};
+use labtrace::analysis::{LockParty, Witness};
 use parking_lot::Mutex;
 
-/// The number of lines that a report shows.
-const LINES: usize = 14;
+use super::program::Program;
+use super::takeover::Takeover;
 
 /// The history, which all nodes share.
 #[derive(Clone)]
@@ -38,14 +39,14 @@ struct State {
     /// The last call of `is_held` that returned true during an `acquire`: its client, and when it was invoked.
     claim: Option<(usize, Duration)>,
     lapses: Vec<Lapse>,
-    /// What each `acquire` read before it returned its token. Empty unless the run is recorded.
-    waits: BTreeMap<Token, String>,
+    /// The nodes that have used or guarded this lock. A run may have a second one.
+    nodes: BTreeSet<NodeId>,
+    /// By the token of a holder that had not released the lock.
+    takeovers: BTreeMap<Token, Takeover>,
     /// When the lock last changed hands or was released.
     changed: Duration,
     /// The times at which clients became unresponsive.
     faults: Vec<Duration>,
-    /// The clients' actions, each with the position of its event in the trace.
-    lines: Vec<(usize, Line)>,
 }
 
 /// One client's time as the holder of the lock.
@@ -54,6 +55,8 @@ struct Tenure {
     program: usize,
     /// When `acquire` was invoked. The lease cannot have started earlier.
     requested: Duration,
+    /// The ID of its first call to the store.
+    first_call: u64,
     /// When `acquire` returned.
     at: Duration,
     /// When `is_held` last returned true.
@@ -65,11 +68,10 @@ struct Tenure {
 
 /// A healthy client's loss of the lock. It is a violation if the store has been healthy too, ever since `since`.
 struct Lapse {
-    holder: usize,
+    token: Token,
     since: Duration,
-    rule: Rule,
-    expected: String,
-    seen: String,
+    /// How the holder's `is_held` has denied it; `None` if another client has taken the lock over.
+    denial: Option<String>,
 }
 
 /// What a client is doing with the lock.
@@ -104,6 +106,7 @@ enum Phase {
 #[derive(Clone, Copy)]
 pub(super) struct Before {
     at: Duration,
+    next_call: u64,
     phase: Phase,
     acquires: u64,
     claim: Option<(usize, Duration)>,
@@ -132,10 +135,10 @@ impl LockHistory {
             tokens: BTreeMap::new(),
             claim: None,
             lapses: Vec::new(),
-            waits: BTreeMap::new(),
+            nodes: BTreeSet::new(),
+            takeovers: BTreeMap::new(),
             changed: since,
             faults: Vec::new(),
-            lines: Vec::new(),
         };
         LockHistory { context: context.clone(), entries: Arc::new(Mutex::new(entries)) }
     }
@@ -149,39 +152,21 @@ impl LockHistory {
         self.entries.lock().is_observed
     }
 
-    /// Records a client's action, for traces and reports.
-    pub(super) fn note(&self, node: NodeId, program: usize, what: impl Into<String>) {
-        let what = what.into();
-        self.record(program, what.clone(), || self.context.world().note_of(node, &what));
+    /// Records an action for traces and reports, but not in the trace hash.
+    pub(super) fn remark(&self, node: NodeId, what: impl Into<String>) {
+        self.entries.lock().nodes.insert(node);
+        self.context.world().note_fact(node, || Remark(what.into()));
     }
 
-    /// Like [`LockHistory::note`], but it is not part of the trace hash.
-    pub(super) fn remark(&self, node: NodeId, program: usize, what: impl Into<String>) {
-        let what = what.into();
-        self.record(program, what.clone(), || self.context.world().note_fact(node, || Remark(what)));
-    }
-
-    /// Runs `happen` and records its event for reports. The simulator already adds the event to the trace.
-    pub(super) fn record(&self, program: usize, what: impl Into<String>, happen: impl FnOnce()) {
-        let place = self.context.trace().lock().trace().events.len();
-        happen();
-        let (at, who, end) = (self.context.world().now(), format!("C{program}"), String::new());
-        let line = Line { at, who, what: what.into(), end, is_marked: false };
-        self.entries.lock().lines.push((place, line));
-    }
-
-    /// Fails the run and shows the clients' most recent actions.
+    /// Fails the run. Its report shows the clients' most recent actions.
     pub(super) fn fail(&self, rule: Rule, expected: impl Into<String>, seen: impl Into<String>) -> ! {
-        let mut last = self.entries.lock().lines.clone();
-        last.drain(..last.len().saturating_sub(LINES));
-        let is_recorded = self.context.world().is_recording();
-        let told = last.iter().filter(|_| is_recorded).map(|(place, line)| (*place, line.without_time()));
-        let told = told.collect();
-        let lines: Vec<Line> = last.into_iter().map(|(_, line)| line).collect();
-        let timeline =
-            Timeline { title: Some("of the lock's clients".into()), lines: in_columns(&lines), told };
-        let violation = Violation::new(rule, expected.into(), seen.into());
-        self.context.end_run(violation.with(Details { timeline, ..Details::default() }))
+        self.end_run(Violation::new(rule, expected.into(), seen.into()), Vec::new(), Vec::new())
+    }
+
+    /// See [`Witness::Lock`].
+    fn end_run(&self, violation: Violation, calls: Vec<u64>, parties: Vec<LockParty>) -> ! {
+        let nodes = self.entries.lock().nodes.iter().map(|node| node.0 as usize).collect();
+        self.context.end_run(violation.about(Witness::Lock { nodes, calls, parties }))
     }
 
     /// Returns the current state, just before a client invokes a lock method.
@@ -189,7 +174,8 @@ impl LockHistory {
         let entries = self.entries.lock();
         let highest = entries.tokens.last_key_value().map(|(&token, _)| token);
         let Entry { phase, acquires, .. } = entries.programs[program];
-        Before { at: self.context.world().now(), phase, acquires, claim: entries.claim, highest }
+        let next_call = self.context.world().calls_made() + 1;
+        Before { at: self.context.world().now(), next_call, phase, acquires, claim: entries.claim, highest }
     }
 
     /// Records that a client is about to call `acquire`.
@@ -198,12 +184,14 @@ impl LockHistory {
             self.context.probe("acquire after a lost lock, without a release");
         }
         self.entries.lock().programs[program].acquires += 1;
+        self.entries.lock().nodes.insert(self.node_of(program));
         self.enter(program, Phase::Waits { since: self.context.world().now() });
         self.before(program)
     }
 
     /// Checks the token that `acquire` returned.
-    pub(super) fn acquired(&self, program: usize, before: Before, token: Token) {
+    pub(super) fn acquired(&self, by: &Program, before: Before, token: Token) {
+        let program = by.number;
         let now = self.context.world().now();
         let earlier = self.entries.lock().tokens.get(&token).copied();
         let expected = "a fencing token higher than all previous tokens";
@@ -226,9 +214,23 @@ impl LockHistory {
         }
         let (requested, mut entries) = (before.at, self.entries.lock());
         let previous = entries.tokens.last_key_value().filter(|(latest, _)| **latest < token);
-        let previous = previous.map(|(&token, &tenure)| (token, tenure)).filter(|_| entries.is_observed);
-        let tenure =
-            Tenure { program, requested, at: now, confirmed: None, is_given_up: false, has_lapsed: false };
+        let previous = previous.map(|(&token, &tenure)| (token, tenure));
+        let first_call = before.next_call;
+        if let Some((lost, tenure)) = previous.filter(|(_, tenure)| !tenure.is_given_up) {
+            let holder = by.calls.of_client(self.node_of(tenure.program), tenure.first_call..u64::MAX);
+            let waiter = by.calls.of_client(by.node, first_call..u64::MAX);
+            entries.takeovers.insert(lost, Takeover::of(by.name, &holder, &waiter));
+        }
+        let previous = previous.filter(|_| entries.is_observed);
+        let tenure = Tenure {
+            program,
+            requested,
+            first_call,
+            at: now,
+            confirmed: None,
+            is_given_up: false,
+            has_lapsed: false,
+        };
         entries.tokens.insert(token, tenure);
         entries.programs[program].phase = Phase::Holds { token };
         entries.changed = now;
@@ -237,7 +239,7 @@ impl LockHistory {
         }
         drop(entries);
         match previous {
-            Some((lost, tenure)) if !tenure.is_given_up => self.check_takeover(program, token, lost, tenure),
+            Some((lost, tenure)) if !tenure.is_given_up => self.check_takeover(lost, tenure),
             Some((_, tenure)) if tenure.program == program => {
                 self.context.probe("same holder twice in a row")
             }
@@ -245,29 +247,14 @@ impl LockHistory {
         }
     }
 
-    /// Checks that `program` was entitled to take the lock from the holder of `lost`, which has not released it.
-    fn check_takeover(&self, program: usize, token: Token, lost: Token, tenure: Tenure) {
+    /// Checks that a client was entitled to take the lock from the holder of `lost`, which has not released it.
+    fn check_takeover(&self, lost: Token, tenure: Tenure) {
         self.context.probe("takeover");
-        let (holder, lease) = (tenure.program, self.entries.lock().lease);
-        let after = self.context.world().now() - tenure.requested;
-        let seen = |summary: &str, state: &str| {
-            format!(
-                "{summary}\nC{program} acquired it with token {}, {:.3} s after C{holder} had requested it. \
-                 C{holder} {state} not released it. The lease is {} s.{}",
-                token.0,
-                after.as_secs_f64(),
-                lease.as_secs_f64(),
-                self.wait_before(token)
-            )
-        };
-        // By the fastest clock, a lease ends after five sixths of its length.
-        if after < lease * 4 / 5 {
-            let expected = format!("C{program} waits until C{holder}'s lease has expired");
-            self.fail(rule::EACH_HOLDER_COUNTS, expected, seen("the lock was taken over too early", "has"));
+        let lease = self.entries.lock().lease;
+        if self.context.world().now() - tenure.requested < blame::shortest_wait(lease) {
+            self.fail_takeover(rule::EACH_HOLDER_COUNTS, lost);
         }
-        let expected = format!("C{program} waits until C{holder} releases the lock");
-        let seen = seen("two clients hold the lock", "is healthy and has");
-        self.entries.lock().note_lapse(lost, rule::LOCK_IS_KEPT, expected, seen);
+        self.entries.lock().note_lapse(lost, None);
     }
 
     /// Ends a client's tenure, if it has one, and returns its token.
@@ -276,16 +263,6 @@ impl LockHistory {
         let Phase::Holds { token } = entries.programs[program].phase else { return None };
         entries.tokens.entry(token).and_modify(|tenure| tenure.is_given_up = true);
         Some(token)
-    }
-
-    /// Records what an `acquire` read before it returned `token`.
-    pub(super) fn note_wait(&self, token: Token, wait: String) {
-        self.entries.lock().waits.insert(token, wait);
-    }
-
-    /// The record from `note_wait`, formatted as an extra report line; empty if there is none.
-    pub(super) fn wait_before(&self, token: Token) -> String {
-        self.entries.lock().waits.get(&token).map(|wait| format!("\n{wait}")).unwrap_or_default()
     }
 
     /// Records that a client is about to call `release`.
@@ -328,7 +305,6 @@ impl LockHistory {
 
     /// Checks that no other client can have held the lock during a call of `is_held` that returned true.
     fn check_exclusive(&self, program: usize, before: Before) {
-        let expected = || format!("C{program}'s `is_held` returns false");
         let (token, is_releasing) = match before.phase {
             Phase::Holds { token } => (token, false),
             Phase::Releases { token: Some(token), .. } => (token, true),
@@ -336,29 +312,11 @@ impl LockHistory {
             Phase::Rests { .. } | Phase::Releases { .. } => {
                 let seen =
                     format!("C{program}'s `is_held` returned true, but C{program} does not hold the lock");
-                self.fail(rule::HELD_BY_ONE, expected(), seen);
+                self.fail(rule::HELD_BY_ONE, format!("C{program}'s `is_held` returns false"), seen);
             }
         };
         if let Some(highest) = before.highest.filter(|&highest| token < highest) {
-            let Tenure { program: other, at, .. } = self.entries.lock().tokens[&highest];
-            let (expected, detail) = match is_releasing {
-                true => {
-                    (expected(), format!(" C{program}'s `release` had been called, but had not returned."))
-                }
-                // Either client may be at fault.
-                false => (
-                    format!("{}, or C{other} waits until C{program}'s lease has expired", expected()),
-                    self.wait_before(highest),
-                ),
-            };
-            let seen = format!(
-                "C{program}'s `is_held` returned true, but another client holds the lock\nC{program} has token \
-                 {}, and C{other} acquired the lock at {:.3} s with token {}.{detail}",
-                token.0,
-                at.as_secs_f64(),
-                highest.0
-            );
-            self.fail(rule::HELD_BY_ONE, expected, seen);
+            self.fail_claim(token, highest, before.at, is_releasing);
         }
         let acquired = self.entries.lock().tokens[&token].at;
         if let Some((other, at)) = before.claim.filter(|&(other, at)| other != program && at > acquired) {
@@ -404,6 +362,16 @@ impl LockHistory {
         self.entries.lock().tokens.last_key_value().map(|(&token, tenure)| (tenure.program, token, tenure.at))
     }
 
+    /// The highest token that a client has received.
+    pub(super) fn token_of(&self, program: usize) -> Option<Token> {
+        self.entries
+            .lock()
+            .tokens
+            .iter()
+            .rfind(|(_, tenure)| tenure.program == program)
+            .map(|(&token, _)| token)
+    }
+
     /// The number of acquisitions so far.
     pub(super) fn holders(&self) -> usize {
         self.entries.lock().tokens.len()
@@ -419,7 +387,7 @@ impl State {
     /// lease: a slow renewal may make it false for a while.
     fn note_result(&mut self, token: Token, is_held: bool, now: Duration) {
         let Some(tenure) = self.tokens.get_mut(&token) else { return };
-        let (holder, lease) = (tenure.program, self.lease.as_secs_f64());
+        let lease = self.lease.as_secs_f64();
         let what = match tenure.confirmed {
             _ if is_held => return tenure.confirmed = Some(now),
             _ if tenure.has_lapsed => return,
@@ -427,16 +395,15 @@ impl State {
             Some(at) if now - at > self.lease => format!("has returned false for {lease} s"),
             Some(_) => return,
         };
-        let seen = format!("C{holder} holds the lock, but its `is_held` {what}");
-        self.note_lapse(token, rule::HOLDER_KNOWS, format!("C{holder}'s `is_held` returns true"), seen);
+        self.note_lapse(token, Some(what));
     }
 
     /// Records the first lapse of the holder of `token`, unless one of its own faults explains it.
-    fn note_lapse(&mut self, token: Token, rule: Rule, expected: String, seen: String) {
+    fn note_lapse(&mut self, token: Token, denial: Option<String>) {
         let Some(tenure) = self.tokens.get_mut(&token) else { return };
         let (holder, since) = (self.programs[tenure.program], tenure.requested);
         if !mem::replace(&mut tenure.has_lapsed, true) && !holder.is_silent && holder.disturbed < since {
-            self.lapses.push(Lapse { holder: tenure.program, since, rule, expected, seen });
+            self.lapses.push(Lapse { token, since, denial });
         }
     }
 }

@@ -13,6 +13,7 @@ mod program;
 mod races;
 mod resource;
 mod settings;
+mod takeover;
 mod workload;
 
 use std::rc::Rc;
@@ -268,26 +269,13 @@ impl Programs<'_> {
     /// Checks that no other client acquires the lock for `span`, because `holder` still holds it and is healthy. A
     /// failure is reported as a violation of `rule`.
     pub fn check_keeps(&mut self, holder: usize, span: Duration, rule: Rule) {
-        let (_, _, since) = self.history.latest().expect("the holder has a token");
+        let token = self.history.token_of(holder).expect("the holder has a token");
         let end = self.kv.servers.now() + span;
         while self.kv.servers.now() < end {
             self.kv.servers.sleep(POLL);
-            let Some((other, token, at)) = self.history.latest().filter(|&(latest, ..)| latest != holder)
-            else {
-                continue;
-            };
-            let after = (at - since).as_secs_f64();
-            self.history.fail(
-                rule,
-                format!("C{other} waits until C{holder} releases the lock"),
-                format!(
-                    "two clients hold the lock\nC{other} acquired it with token {}, {after:.3} s after \
-                     C{holder}, which is healthy and has not released it. The lease is {} s.{}",
-                    token.0,
-                    self.lease().as_secs_f64(),
-                    self.history.wait_before(token)
-                ),
-            );
+            if self.history.latest().is_some_and(|(latest, ..)| latest != holder) {
+                self.history.fail_takeover(rule, token);
+            }
         }
     }
 

@@ -7,14 +7,14 @@ use std::time::Duration;
 use harness_core::limits::ANSWER_WITHIN;
 use harness_core::{Context, Task, node_of, rule};
 use kv_adapter::{ClientHandle, LockHandle};
-use labkv::{GetArgs, SwapArgs, Token};
+use labkv::{SwapArgs, Token};
 use labrpc::channel::Sender;
 use labrpc::{Handlers, NodeId, Peer, Request, World, thread};
 
 use super::history::{Activity, LockHistory};
 use super::nonblocking::NonBlockingCalls;
 use super::resource::{Access, Refused};
-use crate::cluster::{Outcome, RequestLog, SentRequest};
+use crate::cluster::{Outcome, RequestLog};
 
 /// The interval between attempts to reach the resource.
 const PAUSE: Duration = Duration::from_millis(10);
@@ -106,45 +106,16 @@ impl Program {
         let before = self.history.acquires(self.number);
         self.context.probe_operation("acquire");
         self.announce(Activity::Acquiring);
-        let first_call = self.world.calls_made() + 1;
         let lock = self.lock();
         let token = self.context.call("acquire", || lock.acquire());
-        if self.world.is_recording()
-            && let Some(wait) = self.describe_wait(first_call)
-        {
-            self.history.note_wait(token, wait);
-        }
         self.note(format!("acquires the lock with token {}", token.0));
-        self.history.acquired(self.number, before, token);
+        self.history.acquired(self, before, token);
         self.first_call_as_holder.set(self.world.calls_made() + 1);
         self.announce(Activity::Holding);
         if self.history.is_observed() {
             self.is_held();
         }
         token
-    }
-
-    /// Describes the store reads made since call `first_call` by an `acquire` that has just returned. If two clients
-    /// hold the lock, this shows whether the second one waited long enough.
-    fn describe_wait(&self, first_call: u64) -> Option<String> {
-        let requests = self.calls.of_client(self.node, first_call..u64::MAX);
-        let gets = requests.iter().filter(|request| request.kind == GetArgs::KIND);
-        let replies = gets.filter_map(|request| match &request.end {
-            Outcome::Ok { value, at } => Some((request, value, *at)),
-            _ => None,
-        });
-        let (_, last, _) = replies.clone().next_back()?;
-        let (get, _, at) = replies.rev().take_while(|(_, value, _)| *value == last).last()?;
-        let is_attempt = |request: &&SentRequest| (request.by, request.number) == (get.by, get.number);
-        let sent = requests.iter().find(is_attempt)?.at;
-        Some(format!(
-            "When C{}'s `acquire` returned, its gets had been returning the same value for {:.3} s of simulated \
-             time; a lease lasts {} s by its own clock. The first of those gets took {:.3} s.",
-            self.number,
-            (self.world.now() - at).as_secs_f64(),
-            self.lease.as_secs_f64(),
-            (at - sent).as_secs_f64()
-        ))
     }
 
     /// Releases the lock.
@@ -219,9 +190,8 @@ impl Program {
         result
     }
 
-    /// This goes only to the trace, because a report already has the resource's decision.
     fn note_rejection(&self, token: Token) {
-        self.context.world().note_of(self.node, &format!("is rejected by the resource: token {}", token.0));
+        self.note(format!("is rejected by the resource: token {}", token.0));
     }
 
     /// Retries a request to the resource until it gets a reply.
@@ -242,39 +212,38 @@ impl Program {
         }
     }
 
-    pub(super) fn note(&self, what: impl Into<String>) {
-        self.history.note(self.node, self.number, what);
+    /// Records an action, for traces and reports.
+    pub(super) fn note(&self, what: impl AsRef<str>) {
+        self.world.note_of(self.node, what.as_ref());
     }
 
     pub(super) fn remark(&self, what: impl Into<String>) {
-        self.history.remark(self.node, self.number, what);
+        self.history.remark(self.node, what);
     }
 }
 
 /// Faults.
 impl Program {
     pub(super) fn pause(&self) {
-        self.history.record(self.number, "is paused", || self.world.pause(self.node));
+        self.world.pause(self.node);
         self.history.set_unreachable(self.number, true);
     }
 
     pub(super) fn resume(&self) {
         self.history.set_unreachable(self.number, false);
-        self.history.record(self.number, "is resumed", || self.world.resume(self.node));
+        self.world.resume(self.node);
     }
 
     pub(super) fn crash(&self) {
-        self.history.record(self.number, "crashes", || self.world.crash(self.node));
+        self.world.crash(self.node);
         self.lock.take();
         self.nonblocking.clear();
         self.history.set_unreachable(self.number, true);
     }
 
     pub(super) fn restart(&self) {
-        self.history.record(self.number, "restarts", || {
-            let started = self.world.start(self.node, ANSWER_WITHIN, Handlers::new);
-            assert_eq!(started, Ok(()), "a node without a server starts immediately");
-        });
+        let started = self.world.start(self.node, ANSWER_WITHIN, Handlers::new);
+        assert_eq!(started, Ok(()), "a node without a server starts immediately");
         self.history.restarts(self.number);
     }
 

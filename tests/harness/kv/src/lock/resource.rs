@@ -81,8 +81,8 @@ impl Resource {
             self.guard.as_mut().is_none_or(|guard| history.context.call("admits", || guard.admits(token)));
         // No client sees the fate of a request that the network has duplicated.
         if !is_admitted || self.highest.is_some_and(|(_, highest)| token < highest) {
-            let fate = if is_admitted { "accepted" } else { "rejected" };
-            history.remark(self.node, program, format!("has its {access:?} {fate} by the resource"));
+            let verb = if is_admitted { "accepts" } else { "rejects" };
+            history.remark(self.node, format!("{verb} C{program}'s {access:?}"));
         }
         if !is_admitted {
             self.check_refusal(program, token, history);

@@ -2,7 +2,6 @@
 
 mod handler_latency;
 mod refusals;
-mod snapshot_history;
 mod snapshots;
 mod write_latency;
 
@@ -25,7 +24,6 @@ use labrpc::{Handlers, NodeId};
 
 use self::handler_latency::HandlerLatency;
 use self::refusals::Refusals;
-pub use self::snapshot_history::SnapshotHistory;
 pub(crate) use self::snapshots::{LOG_FACTOR_MAX, SNAPSHOT_WITHIN, Snapshots};
 use self::write_latency::WriteLatency;
 

@@ -1,7 +1,6 @@
 //! Checks that a service takes snapshots when its log reaches the limit, and only then.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use harness_core::{Context, Violation, rule};
@@ -33,8 +32,6 @@ pub(crate) struct Snapshots {
     servers: RefCell<Vec<Counted>>,
     /// The last index that any service has received, and the size of the commands up to it.
     delivered: Cell<(Index, usize)>,
-    /// The saved snapshots, by time and node. Empty unless the run is recorded.
-    pub(super) blobs: RefCell<BTreeMap<(Duration, usize), Vec<u8>>>,
 }
 
 #[derive(Clone, Default)]
@@ -80,13 +77,7 @@ struct Work {
 impl Snapshots {
     pub(super) fn new(context: &Context, limit: Option<usize>) -> Snapshots {
         let servers = RefCell::new(vec![Counted::default(); context.nodes().servers]);
-        Snapshots {
-            context: context.clone(),
-            limit,
-            servers,
-            delivered: Cell::default(),
-            blobs: RefCell::default(),
-        }
+        Snapshots { context: context.clone(), limit, servers, delivered: Cell::default() }
     }
 
     /// Records that a server's service is starting with this limit.
@@ -244,7 +235,7 @@ impl Snapshots {
                 snapshots < NEEDLESS_MAX || freed >= limits / FREED_DIVISOR,
                 format_args!(
                     "snapshots free too little: S{server} took {snapshots}, which freed {} bytes of log each, at a \
-                     limit of {limit}.\nDoes a snapshot cover everything that the service has applied?",
+                     limit of {limit}",
                     freed / snapshots.max(1)
                 ),
             );
@@ -279,11 +270,6 @@ impl Observer for Snapshots {
     fn observe(&self, event: &Event<'_>) {
         let What::Saved { node, body, blob, .. } = event.what else { return };
         let Some(server) = self.context.nodes().server_on(*node) else { return };
-        if let Some(blob) = blob
-            && self.context.world().is_recording()
-        {
-            self.blobs.borrow_mut().insert((event.at, node.0 as usize), blob.to_vec());
-        }
         let counted = &mut self.servers.borrow_mut()[server];
         let before = counted.log_bytes;
         counted.log_bytes = Disk::simulated(*node).bytes_without_blob();

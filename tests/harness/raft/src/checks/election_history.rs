@@ -20,6 +20,8 @@ pub(crate) struct ElectionHistory {
     last_sign: Vec<Duration>,
     /// The highest term in which a leader sent a message.
     pub(crate) last_led: Term,
+    /// The leader of that term.
+    pub(crate) leader: Option<ServerId>,
     /// When any server last sent a request as leader.
     pub(crate) led_at: Duration,
 }
@@ -33,7 +35,13 @@ impl ElectionHistory {
             RaftRequest::Vote(args) => {
                 self.stood.get_or_insert_with((args.term, from.server), || at);
             }
-            _ => (self.last_led, self.led_at) = (self.last_led.max(request.term()), at),
+            _ => {
+                self.led_at = at;
+                if request.term() > self.last_led {
+                    self.last_led = request.term();
+                    self.leader = Some(from.server);
+                }
+            }
         }
     }
 

@@ -6,8 +6,9 @@ use harness_core::limits::{
     AGREED_AT_LAST, AGREED_POLL, AGREED_WITHIN, PER_ENTRY_OF_CONFLICT, POLL_INTERVAL,
 };
 use harness_core::{Scope, Violation, rule};
-use labraft::{Command, EntryId, Index, PersistentState, Persister, ServerId, Term};
+use labraft::{Command, Configuration, EntryId, Index, PersistentState, Persister, ServerId, Term};
 use labrpc::Disk;
+use labtrace::analysis::Input;
 
 use super::Cluster;
 
@@ -183,9 +184,8 @@ impl Cluster {
                 self.sleep(POLL_INTERVAL);
             }
             if deadline.has_passed() {
-                self.involve_slowest(rule::AGREEMENT);
                 self.fail(
-                    rule::AGREEMENT,
+                    self.involve_awaited(rule::AGREEMENT),
                     format_args!("{} servers apply a fresh command", self.required(servers)),
                     format_args!(
                         "failed to reach agreement after {} s; commands submitted: {attempts}; {}",
@@ -313,29 +313,59 @@ impl Cluster {
         AGREED_WITHIN + PER_ENTRY_OF_CONFLICT * index as u32
     }
 
-    /// Names the server that has applied the least, unless all are level, in which case reports show the leader.
-    fn involve_slowest(&self, rule: rule::Rule) {
-        let (servers, applied) =
-            (self.connected_voters(), |server: &ServerId| self.services.applied(*server));
-        let slowest = servers.iter().copied().min_by_key(applied);
-        let behind = slowest.filter(|slowest| servers.iter().any(|other| applied(other) > applied(slowest)));
-        self.context().involve(rule, behind.map(|server| self.node(server)));
+    /// The leader of the highest term that has had one, and the latest configuration on its disk; `None` if the membership is fixed.
+    fn members(&self) -> Option<(ServerId, Configuration)> {
+        let leader = self.monitor.elections(|elections| elections.leader)?;
+        Some((leader, self.saved_configuration(leader)?))
     }
 
+    /// Names the servers that a commit waits for. First is the one that has applied the least, unless all are level, in which
+    /// case reports show the leader. Returns the rule to report.
+    fn involve_awaited(&self, mut rule: rule::Rule) -> rule::Rule {
+        let members = self.members();
+        let mut voters = self.connected();
+        voters.retain(|&server| members.is_none_or(|(_, voters)| voters.contains(server)));
+        let applied = |server: &ServerId| self.services.applied(*server);
+        let slowest = voters.iter().copied().min_by_key(applied);
+        let behind = slowest.filter(|slowest| voters.iter().any(|other| applied(other) > applied(slowest)));
+        let mut awaited: Vec<ServerId> = behind.into_iter().collect();
+        if let Some((leader, _)) = members {
+            awaited.push(leader);
+            if behind.is_none() {
+                awaited.extend(voters.into_iter().filter(|&server| server != leader));
+                // The leader's last acknowledgement is the input that should have committed the entry.
+                rule = rule.after(Input::Acknowledgement);
+            }
+        }
+        self.context().involve(rule, awaited.into_iter().map(|server| self.node(server)));
+        rule
+    }
+
+    /// The last applied index of each member.
     fn applied_indexes(&self) -> String {
-        let all = (0..self.len()).map(|server| format!("S{server} {}", self.services.applied(server)));
-        format!("last applied indexes: {}", Vec::from_iter(all).join(", "))
+        let members = self.members();
+        let mut indexes = Vec::new();
+        for server in 0..self.len() {
+            if members.is_none_or(|(leader, voters)| server == leader || voters.contains(server)) {
+                indexes.push(format!("S{server} {}", self.services.applied(server)));
+            }
+        }
+        let voters = members
+            .map(|(leader, voters)| format!("the latest configuration on S{leader}'s disk is {voters}; "));
+        format!("{}last applied indexes: {}", voters.unwrap_or_default(), indexes.join(", "))
     }
 
     fn not_agreed(&self, index: Index, servers: usize, what: &str) -> Violation {
-        self.involve_slowest(rule::COMMAND_APPLIED_EVERYWHERE);
+        let who = if servers == 1 { "a server applies".into() } else { format!("{servers} servers apply") };
+        let applied = match self.n_committed(index) {
+            0 => "no server has".into(),
+            count => format!("only {count} of {servers} servers have"),
+        };
         Violation::new(
-            rule::COMMAND_APPLIED_EVERYWHERE,
-            format!("{servers} servers apply entry {index} within {:?}", self.bound_for(index)),
+            self.involve_awaited(rule::COMMAND_APPLIED_EVERYWHERE),
+            format!("{who} entry {index} within {:?}", self.bound_for(index)),
             format!(
-                "failed to reach agreement on entry {index}: {what}, but only {} of {servers} servers have \
-                 applied it; {}{}",
-                self.n_committed(index),
+                "failed to reach agreement on entry {index}: {what}, but {applied} applied it; {}{}",
                 self.applied_indexes(),
                 self.needs_snapshot(index).unwrap_or_default()
             ),
@@ -357,8 +387,7 @@ impl Cluster {
             behind.into_iter().map(|server| (server, end(saved(server)))).min_by_key(|&(_, last)| last)?;
         (last < covered).then(|| {
             format!(
-                ". S{server} has entries up to {last}, and the other logs begin after {covered}: it needs a \
-                 snapshot, which must be resent until it arrives"
+                ". S{server} has entries up to {last}, and the other logs begin after {covered}: it needs a snapshot"
             )
         })
     }

@@ -210,8 +210,8 @@ impl Cluster {
         let now = self.now();
         let is_heard = self.monitor.is_readable();
         let reason = if is_heard && failed.len() >= FAILED_ELECTIONS_MAX {
-            let question = self.ask_about_votes(servers);
-            format!("elections in {} consecutive terms had no winner{question}", failed.len())
+            let outsider = self.describe_outsider(servers);
+            format!("elections in {} consecutive terms had no winner{outsider}", failed.len())
         } else if is_heard && now - last_sign.max(start) >= SILENCE_MAX {
             // Only requests are observed. A server may start an election without sending any.
             match self.len() {

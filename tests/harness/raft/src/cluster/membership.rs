@@ -142,6 +142,9 @@ impl Cluster {
             }
             let limit = self.bound_for(own.index);
             if self.fault_free_since().is_some_and(|since| self.now() - since.max(begun) > limit) {
+                let learner = new.voters().find(|&server| !self.is_voter(server));
+                let awaited = [leader].into_iter().chain(learner);
+                self.context().involve(rule::CHANGE_IS_ACCEPTED, awaited.map(|server| self.node(server)));
                 self.fail(
                     rule::CHANGE_IS_ACCEPTED,
                     format_args!("S{leader} accepts the change from {} to {new}", self.voters()),
@@ -150,7 +153,7 @@ impl Cluster {
                          is leader and has committed entry {} in its term{}",
                         (self.now() - begun).as_secs_f64(),
                         own.index,
-                        self.describe_learner(new)
+                        self.describe_learner(learner)
                     ),
                 );
             }
@@ -159,9 +162,8 @@ impl Cluster {
         }
     }
 
-    /// A sentence on the server that `new` adds, if any.
-    fn describe_learner(&self, new: Configuration) -> String {
-        let learner = new.voters().find(|&server| !self.is_voter(server));
+    /// A sentence on the server that a change adds, if any.
+    fn describe_learner(&self, learner: Option<ServerId>) -> String {
         learner.map_or_else(String::new, |learner| match self.last_saved(learner) {
             0 => format!(".\nS{learner} has stored no entries."),
             last => format!(".\nS{learner} has stored entries up to {last}."),
@@ -209,26 +211,22 @@ impl Cluster {
         self.connected().into_iter().filter(|&server| !self.is_voter(server)).filter_map(describe).collect()
     }
 
-    /// The end of a report on elections that `voters` keep losing; empty if the membership is fixed.
-    pub(super) fn ask_about_votes(&self, voters: &[ServerId]) -> String {
-        if self.monitor.initial().is_none() {
-            return String::new();
-        }
+    /// A sentence on a voter whose own configuration excludes it, if there is one.
+    pub(super) fn describe_outsider(&self, voters: &[ServerId]) -> String {
         let outsider = |&server: &ServerId| {
-            let used = self.members[server].server.configuration(self.world()).ok()??;
-            let is_longest = voters
-                .iter()
-                .all(|&other| other == server || self.last_saved(other) < self.last_saved(server));
-            let question = match is_longest {
-                true => "It has the longest log. Does it hold its own uncommitted removal? See task 3.",
-                false => "Does it deny its vote for that reason, or because of a leader that is gone?",
-            };
-            (!used.contains(server))
-                .then(|| format!(".\nS{server} is not in its own configuration, {used}.\n{question}"))
+            let saved = self.saved_configuration(server).filter(|saved| !saved.contains(server))?;
+            Some(format!(".\nThe latest configuration on S{server}'s disk is {saved}."))
         };
-        voters.iter().find_map(outsider).unwrap_or_else(|| {
-            ".\nDoes a server deny its vote because of its configuration, or of a leader that is gone?".into()
-        })
+        voters.iter().find_map(outsider).unwrap_or_default()
+    }
+
+    /// The latest configuration on a server's disk; `None` if the membership is fixed.
+    pub(super) fn saved_configuration(&self, server: ServerId) -> Option<Configuration> {
+        let initial = self.monitor.initial()?;
+        let persister = Persister::new(Disk::simulated(self.node(server)));
+        let in_log = persister.load().log.iter().rev().find_map(|entry| entry.command.configuration());
+        let in_snapshot = || Configuration::attached_to(&persister.snapshot_with_configuration());
+        Some(in_log.or_else(in_snapshot).unwrap_or(initial))
     }
 
     /// Lets an unsafe change go on until it does harm, so that a report shows why it is unsafe.

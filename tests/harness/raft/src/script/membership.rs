@@ -1,7 +1,8 @@
 //! Membership changes on S0.
 
 use harness_core::node_of;
-use labraft::{ChangeError, Configuration, EntryId};
+use harness_core::rule::Rule;
+use labraft::{ChangeError, Configuration, EntryId, ServerId};
 use labrpc::Disk;
 
 use super::{S0, Script};
@@ -19,6 +20,11 @@ impl Script {
         self.server
             .change_configuration(self.world(), new)
             .unwrap_or_else(|violation| self.end_run(violation))
+    }
+
+    /// Makes the report on a violation of `rule` show only the events of S0 and of a `learner` that it must catch up.
+    pub fn involve_learner(&self, rule: Rule, learner: ServerId) {
+        self.context.involve(rule, [node_of(S0), node_of(learner)]);
     }
 
     /// The configuration that is attached to the snapshot on S0's disk.

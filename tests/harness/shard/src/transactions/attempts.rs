@@ -1,7 +1,6 @@
 //! What the harness has observed of each attempt to commit a transaction.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::{self, Display, Formatter};
 
 use labrpc::{Incarnation, NodeId};
 use labshard::ShardId;
@@ -43,22 +42,16 @@ pub(crate) struct TransactionRequest {
     pub(super) by: Incarnation,
 }
 
-impl Display for TransactionRequest {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?} for shard {}", self.phase, self.shard)
-    }
-}
-
 /// What the harness has observed of one attempt.
 pub struct Attempt {
     /// Its ID.
     pub id: TransactionId,
     /// The votes of each shard, in the order in which they were sent. A Yes is listed without its values.
     pub(super) votes: BTreeMap<ShardId, Vec<Vote>>,
-    /// The primary shard's decision, and the client whose proposal it first answered.
-    pub(super) decision: Option<(Decision, NodeId)>,
-    /// The shards that have resolved it, each with the first decision that it acknowledged and that request's sender.
-    pub(super) resolved: BTreeMap<ShardId, (Decision, NodeId)>,
+    /// The primary shard's first decision.
+    pub(super) decision: Option<Decision>,
+    /// The shards that have resolved it.
+    pub(super) resolved: BTreeSet<ShardId>,
     /// Its call's index in the history.
     pub(super) call: usize,
     pub(super) coordinator: Incarnation,
@@ -74,7 +67,7 @@ pub struct Attempt {
 impl Attempt {
     /// True if a shard has voted Yes, and has not resolved the attempt.
     pub fn has_locks_on(&self, shard: ShardId) -> bool {
-        self.has_yes_of(shard) && !self.resolved.contains_key(&shard) && !self.is_one_phase
+        self.has_yes_of(shard) && !self.resolved.contains(&shard) && !self.is_one_phase
     }
 
     /// True if every participant has voted Yes.
@@ -136,7 +129,7 @@ impl Attempts {
     pub(super) fn unresolved(&self, node: NodeId) -> Option<(TransactionId, ShardId)> {
         let (mut resolved, mut missing) = (BTreeSet::<ShardId>::new(), None);
         for attempt in self.of(node).filter(|attempt| !attempt.is_one_phase) {
-            resolved.extend(attempt.resolved.keys());
+            resolved.extend(&attempt.resolved);
             // A Decide locks nothing.
             let prepares = attempt.requests.iter().filter(|request| request.phase == Phase::Prepare);
             let mut asked = prepares.map(|request| request.shard);

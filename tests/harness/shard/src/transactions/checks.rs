@@ -12,7 +12,6 @@ use labshard::shard_of;
 use labshard::transactions::{DecideArgs, Decision, Operation, PrepareArgs, ResolveArgs, Served, Vote};
 
 use super::attempts::{Attempt, Decisions, Phase, TransactionRequest};
-use super::report::attempt_name;
 use crate::call_log::{Answer, CallLog, ok_in};
 
 impl CallLog {
@@ -33,7 +32,7 @@ impl CallLog {
             prepare.map(|args| (args.id, args.shard, Phase::Prepare)).or(decide).or(resolve)?;
         let request = TransactionRequest { id, shard, phase, by: message.from };
         if !attempts.borrow().all.contains_key(&id) {
-            self.begin_attempt(message, request, prepare.is_some_and(|args| args.one_phase));
+            self.begin_attempt(request, prepare.is_some_and(|args| args.one_phase));
         }
         let mut attempts = attempts.borrow_mut();
         let is_recorded = attempts.decisions == Decisions::Recorded;
@@ -46,13 +45,13 @@ impl CallLog {
         drop(attempts);
         self.context.probe_operation(phase.name());
         if let Some((rule, expected, why)) = broken {
-            self.fail_request(message, request, Violation::new(rule, expected, why), &[id]);
+            self.fail_request(request, Violation::new(rule, expected, why), &[id]);
         }
         Some(request)
     }
 
     /// Records an attempt when its first request is sent.
-    fn begin_attempt(&self, message: &Message<'_>, request: TransactionRequest, is_one_phase: bool) {
+    fn begin_attempt(&self, request: TransactionRequest, is_one_phase: bool) {
         let (TransactionRequest { id, by, .. }, observed) = (request, self.observed());
         let history = observed.history.borrow();
         let Some((call, record)) = history.last_of(by.node) else { return };
@@ -60,7 +59,7 @@ impl CallLog {
             id,
             votes: BTreeMap::new(),
             decision: None,
-            resolved: BTreeMap::new(),
+            resolved: BTreeSet::new(),
             call,
             coordinator: by,
             participants: record.operations.iter().map(|operation| shard_of(operation.key())).collect(),
@@ -73,21 +72,16 @@ impl CallLog {
         let previous = attempts.last_of(by.node).filter(|previous| previous.id.client == id.client);
         let unresolved = previous.and_then(|previous| {
             let is_needed = previous.has_writes && previous.replies.contains(&Decision::Commit);
-            let shard = previous.participants.iter().find(|shard| !previous.resolved.contains_key(shard))?;
+            let shard = previous.participants.iter().find(|shard| !previous.resolved.contains(shard))?;
             (is_needed && attempts.decisions == Decisions::Recorded).then_some((previous.id, *shard))
         });
         attempts.all.insert(id, attempt);
         attempts.by_node.entry(by.node).or_default().push(id);
         drop((attempts, history));
         if let Some((previous, shard)) = unresolved {
-            let why = format!(
-                "shard {shard} has not acknowledged the Resolve of {}.\nThe new attempt's decision may replace the old \
-                 one, which a recovery on shard {shard} would still need.",
-                attempt_name(previous)
-            );
+            let why = format!("shard {shard} has not acknowledged the Resolve of {previous:?}");
             let expected = "every Resolve is retried until it is executed, before the next Prepare";
             self.fail_request(
-                message,
                 request,
                 Violation::new(rule::RESOLVED_BEFORE_NEXT, expected, why),
                 &[previous, id],
@@ -103,82 +97,64 @@ impl CallLog {
         body: &dyn Any,
     ) -> Option<Answer> {
         let answer = match request.phase {
-            Phase::Prepare => here(body)?.map(|vote| self.voted(message, request, &vote)),
-            Phase::Decide(proposal) => {
-                here(body)?.map(|decision| self.decided(message, request, proposal, decision))
-            }
-            Phase::Resolve(decision) => here(body)?.map(|()| self.resolved(message, request, decision)),
+            Phase::Prepare => here(body)?.map(|vote| self.voted(request, &vote)),
+            Phase::Decide(_) => here(body)?.map(|decision| self.decided(message, request, decision)),
+            Phase::Resolve(decision) => here(body)?.map(|()| self.resolved(request, decision)),
         };
         if answer.is_none() {
             self.context.probe(format_args!("{} rejected with NotHere", request.phase.name()));
-            self.note_rejection(message, request);
         }
-        answer.or(Some(Answer::Other("NotHere")))
+        answer.or(Some(Answer::Other))
     }
 
-    fn voted(&self, message: &Message<'_>, request: TransactionRequest, vote: &Vote) -> Answer {
+    fn voted(&self, request: TransactionRequest, vote: &Vote) -> Answer {
         let (name, listed) = match vote {
             Vote::Yes(_) => ("Yes", Vote::Yes(Vec::new())),
             Vote::No(_) => ("No", vote.clone()),
             Vote::Locked(_) => ("Locked", vote.clone()),
             Vote::Stale => ("Stale", Vote::Stale),
         };
-        let (is_repeated, is_resolved) = self.update(request, |attempt| {
+        let is_repeated = self.update(request, |attempt| {
             let votes = attempt.votes.entry(request.shard).or_default();
             let is_repeated = votes.contains(&listed);
             votes.push(listed);
-            (is_repeated, attempt.resolved.contains_key(&request.shard))
+            is_repeated
         });
         self.context.probe(format_args!("{}vote {name}", if is_repeated { "repeated " } else { "" }));
-        if !is_repeated || (is_resolved && matches!(vote, Vote::Yes(_))) {
-            self.note_vote(message, request, vote);
-        }
-        Answer::Other(name)
+        Answer::Other
     }
 
-    fn decided(
-        &self,
-        message: &Message<'_>,
-        request: TransactionRequest,
-        proposal: Decision,
-        decision: Decision,
-    ) -> Answer {
+    fn decided(&self, message: &Message<'_>, request: TransactionRequest, decision: Decision) -> Answer {
         let has_moved_on = self.observed().attempts.borrow().after(request.id).next().is_some();
         let (first, is_proposed, is_own) = self.update(request, |attempt| {
             attempt.replies.insert(decision);
             let is_proposed = attempt.requests.iter().any(|sent| sent.phase == Phase::Decide(decision));
-            (
-                attempt.decision.get_or_insert((decision, request.by.node)).0,
-                is_proposed,
-                attempt.coordinator == request.by,
-            )
+            (*attempt.decision.get_or_insert(decision), is_proposed, attempt.coordinator == request.by)
         });
         let who = if is_own { "coordinator" } else { "recovery" };
         match has_moved_on {
             true => self.context.probe("Decide after the next attempt began"),
             false => self.context.probe(format_args!("{who} learns {decision:?}")),
         }
-        self.note_decision(message, request, proposal, decision);
         // A primary shard that has forgotten an attempt may reply Abort.
         if (first != decision || !is_proposed)
             && !(has_moved_on && (decision == Decision::Abort || is_proposed))
         {
-            let (server, name) = (self.name(message.from.node), attempt_name(request.id));
+            let server = self.name(message.from.node);
             let why = match first == decision {
                 true => "no client has proposed that".into(),
                 false => format!("its shard had already replied {first:?}"),
             };
-            let seen = format!("{server} replied {decision:?} to a Decide for {name}, but {why}");
+            let seen = format!("{server} replied {decision:?} to a Decide for {:?}, but {why}", request.id);
             let expected = "the same reply to every Decide for an attempt: the first proposal";
             self.fail_transaction(Violation::new(rule::FIRST_PROPOSAL_WINS, expected, seen), &[request.id]);
         }
-        Answer::Other(if decision == Decision::Commit { "Commit" } else { "Abort" })
+        Answer::Other
     }
 
-    fn resolved(&self, message: &Message<'_>, request: TransactionRequest, decision: Decision) -> Answer {
+    fn resolved(&self, request: TransactionRequest, decision: Decision) -> Answer {
         let (is_repeated, is_early, is_own) = self.update(request, |attempt| {
-            let is_repeated = attempt.resolved.contains_key(&request.shard);
-            attempt.resolved.entry(request.shard).or_insert((decision, request.by.node));
+            let is_repeated = !attempt.resolved.insert(request.shard);
             (is_repeated, !attempt.has_yes_of(request.shard), attempt.coordinator == request.by)
         });
         match (is_repeated, is_early) {
@@ -187,7 +163,6 @@ impl CallLog {
             (false, false) if is_own => self.context.probe(format_args!("coordinator resolves {decision:?}")),
             (false, false) => self.context.probe(format_args!("recovery resolves {decision:?}")),
         }
-        self.note_resolution(message, request, decision, is_own, is_repeated);
         Answer::Ok
     }
 
@@ -219,9 +194,8 @@ fn check_request(
         return None;
     }
     let why = match attempt.decision {
-        Some((other, _)) => format!("the primary shard has decided {other:?}"),
-        None => "the primary shard has not replied to any Decide for it.\nAnother client may act on the opposite decision."
-            .into(),
+        Some(other) => format!("the primary shard has decided {other:?}"),
+        None => "the primary shard has not replied to any Decide for it".into(),
     };
     Some((
         rule::DECIDED_BEFORE_RESOLVED,

@@ -9,11 +9,10 @@ mod faults;
 mod history;
 mod observed;
 mod recording;
-mod report;
 mod script;
+mod witness;
 mod workload;
 
-use self::report::attempt_name;
 use std::cell::Ref;
 use std::time::Duration;
 
@@ -34,6 +33,7 @@ use self::checks::served_value;
 pub use self::history::Returned;
 pub(crate) use self::observed::Transactions;
 pub use self::script::{append, attempt_of, expect, get, prepare_of, put};
+use self::witness::witness_of;
 pub use self::workload::Coordinators;
 use crate::{Client, Job, Setup, ShardCluster};
 
@@ -154,16 +154,15 @@ impl ShardCluster {
             .context
             .wait_until(SHARD_CALL_WITHIN, Duration::from_millis(10), || missing().is_none());
         if let Some((id, shard)) = missing() {
-            let name = attempt_name(id);
-            let seen = format!("`transact` returned, but {name} was never resolved on shard {shard}");
+            let seen = format!("`transact` returned, but {id:?} was never resolved on shard {shard}");
             let expected = "Resolve after every Prepare, whatever the vote, retried until it is executed";
             self.call_log.context.involve(rule::ATTEMPT_IS_RESOLVED, [client.node]);
-            self.call_log.context.trace().lock().failed_shard(shard);
-            self.call_log.fail_transaction(Violation::new(rule::ATTEMPT_IS_RESOLVED, expected, seen), &[id]);
+            let violation = Violation::new(rule::ATTEMPT_IS_RESOLVED, expected, seen);
+            self.call_log.fail_with(violation, witness_of(&[id]), Some(shard));
         }
     }
 
-    /// Like [`ShardCluster::expect`], but the report describes these attempts.
+    /// Like [`ShardCluster::expect`], but the report shows the events of these attempts.
     pub fn expect_of(
         &self,
         attempts: &[TransactionId],

@@ -106,27 +106,24 @@ impl CallLog {
     }
 
     /// Checks the history at the end of the run.
-    pub(crate) fn judge_transactions(&self) -> Option<Violation> {
+    pub(crate) fn check_transactions(&self) {
         let history = self.observed().history.borrow();
         let with_call =
             |(call, record): (usize, &Record)| record.transactions().into_iter().map(move |one| (call, one));
         let (calls, transactions): (Vec<usize>, Vec<Transaction>) =
             history.records.iter().enumerate().flat_map(with_call).unzip();
         match labtxn::check(&transactions) {
-            Verdict::Valid(_) => None,
+            Verdict::Valid(_) => {}
             Verdict::Invalid(witness) => {
                 let sentences = witness.sentences(&transactions, &|index| format!("#{}", calls[index] + 1));
                 let involved = Vec::from_iter(witness.transactions.iter().map(|&index| calls[index]));
-                Some(self.refutation(&witness, &involved, &sentences))
+                drop(history);
+                self.fail_history(&witness, &involved, &sentences)
             }
             // The order of unique elements is always known.
             Verdict::Undecided(why) => {
                 let seen = format!("the checker reached no verdict: {why}");
-                Some(Violation::new(
-                    rule::STRICTLY_SERIALIZABLE.with_class(Class::KitFault),
-                    "a verdict",
-                    seen,
-                ))
+                self.context.fail(rule::STRICTLY_SERIALIZABLE.with_class(Class::KitFault), "a verdict", seen)
             }
         }
     }

@@ -33,11 +33,12 @@ pub(super) fn iteration(trace: &Trace, delivery: &Delivery<'_>) -> Option<Positi
 
 /// The state machine's last step for a delivery. The state machine consists of the functions through which entries have
 /// changed it, so the applier's later work does not count.
-pub(super) fn application(replicas: &Replicas<'_>, delivery: &Delivery<'_>) -> Option<Position> {
+pub(super) fn application<'a>(replicas: &Replicas<'a>, delivery: &Delivery<'a>) -> Option<Position> {
     let trace = replicas.trace;
     if delivery.input == Input::Start {
         return write(trace, delivery.updates.iter().find(|update| update.is_initial)?);
     }
+    let delivery = replicas.end_of_batch(delivery);
     let writes =
         |delivery| replicas.effects(delivery).filter_map(|(update, _)| step_of_update(trace, update));
     let frames = replicas.deliveries.values().flat_map(writes).flat_map(|write| step(trace, write).stack());

@@ -30,6 +30,9 @@ impl<'a> Case<'a> {
         );
         self.life.request = trace.request_id(event);
         self.life.related.insert(event);
+        if let Reply::Value(value) = observed.reply {
+            self.life.value = Some((observed.watched_text)(value));
+        }
         match fault {
             Fault::Delivery(link, write) => self.wrong_delivery(observed, &link, write),
             Fault::Step(step) => self.wrong_step(step),
@@ -46,7 +49,13 @@ impl<'a> Case<'a> {
             Fault::WrongReply => self.wrong_reply(observed),
             Fault::Unmodelled => {
                 let Some(link) = observed.lineage.links.last() else { return };
-                self.show_delivery(link.delivery, "");
+                match observed.source_of_reply() {
+                    Some(first) => {
+                        self.life.abnormal = Some(first.delivery.event);
+                        self.show_delivery(first.delivery, ", which stored that reply");
+                    }
+                    None => self.show_delivery(link.delivery, ""),
+                }
                 self.add_earlier(observed, link);
             }
         }

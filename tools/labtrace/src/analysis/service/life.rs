@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::replicas::{Delivery, Input, Replicas};
 use crate::analysis::focus::exchange;
+use crate::analysis::reads::Reads;
 use crate::analysis::rows::changes;
 use crate::describe::{Line, seconds};
 use crate::event::{EntryId, EventKind};
@@ -21,7 +22,9 @@ const REPLY_WIDTH: usize = 32;
 
 /// What a life shows.
 #[derive(Default)]
-pub(super) struct Life {
+pub(in crate::analysis) struct Life {
+    /// The number of events up to the failure.
+    pub(super) end: usize,
     pub(super) request: Option<RequestId>,
     /// The first abnormal event.
     pub(super) abnormal: Option<usize>,
@@ -29,6 +32,8 @@ pub(super) struct Life {
     pub(super) related: BTreeSet<usize>,
     /// The watched text of the key whose value is in question.
     pub(super) key: Option<String>,
+    /// That of the value which the rejected reply has returned.
+    pub(super) value: Option<String>,
 }
 
 /// One send of the request, or a duplicate of it.
@@ -43,11 +48,10 @@ struct Attempt {
 }
 
 impl Life {
-    /// The section for the events before index `end`.
-    pub(super) fn section(&self, replicas: &Replicas<'_>, end: usize) -> Section {
+    pub(in crate::analysis) fn section(&self, replicas: &Replicas<'_>, reads: &Reads<'_>) -> Section {
         let trace = replicas.trace;
         let mut events = BTreeSet::from_iter(self.related.iter().copied().chain(self.abnormal));
-        let attempts = self.attempts(replicas, end);
+        let attempts = self.attempts(replicas);
         let is_effective = |attempt: &&Attempt| {
             attempt.entry.is_some()
                 || attempt.reply.is_some_and(|reply| {
@@ -84,7 +88,7 @@ impl Life {
                 }
             }
         }
-        blocks.extend(events.into_iter().map(|event| (event, self.block(replicas, event))));
+        blocks.extend(events.into_iter().map(|event| (event, self.block(replicas, reads, event))));
         let rows = blocks.into_iter().flat_map(|(event, (line, changes))| {
             let line = Line { is_marked: Some(event) == self.abnormal, ..line };
             [vec![Row::Event { index: Some(event), line }], changes].concat()
@@ -100,12 +104,12 @@ impl Life {
         Section::new(SectionKind::Events, title, rows.collect())
     }
 
-    fn attempts(&self, replicas: &Replicas<'_>, end: usize) -> Vec<Attempt> {
+    fn attempts(&self, replicas: &Replicas<'_>) -> Vec<Attempt> {
         let trace = replicas.trace;
         // By arrival, or by send until there is one.
         let mut attempts = BTreeMap::new();
         for event in
-            (0..end).filter(|&event| self.request.is_some() && trace.request_id(event) == self.request)
+            (0..self.end).filter(|&event| self.request.is_some() && trace.request_id(event) == self.request)
         {
             let attempt = Attempt {
                 send: trace.send_event(event),
@@ -120,7 +124,7 @@ impl Life {
                     let delivery = entry
                         .and_then(|entry| replicas.next_at(event, entry.index))
                         .map(|next| next.event)
-                        .filter(|&next| next < end);
+                        .filter(|&next| next < self.end);
                     attempts.remove(&sent);
                     attempts.insert(event, Attempt { arrival: Some(event), entry, delivery, ..attempt });
                 }
@@ -138,11 +142,14 @@ impl Life {
     }
 
     /// The line of a reply or a delivery, and the changes below it.
-    fn block(&self, replicas: &Replicas<'_>, event: usize) -> (Line, Vec<Row>) {
+    fn block(&self, replicas: &Replicas<'_>, reads: &Reads<'_>, event: usize) -> (Line, Vec<Row>) {
         let (trace, line) = (replicas.trace, replicas.trace.line(event));
         let other =
             |id: Option<RequestId>| id.filter(|_| id != self.request).map(|id| &trace.requests.list[id].text);
         let Some(delivery @ Delivery { index, input, .. }) = replicas.deliveries.get(&event) else {
+            if trace.sent_request(event).is_some() {
+                return (line, Vec::new());
+            }
             let mut what = abridged(&trace.events[event].text, REPLY_WIDTH);
             what.extend(other(trace.request_id(event)).map(|request| format!(" to {request}")));
             what.extend(
@@ -178,11 +185,25 @@ impl Life {
             let is_own = |write: &Write| elements.contains(&(&write.field, &write.key));
             writes.iter().position(is_of_key).or_else(|| writes.iter().position(is_own))
         };
-        effects.sort_by_key(|(_, writes)| (!writes.iter().any(is_of_key), involved(writes).is_none()));
+        // These are the writes that a reply can come from.
+        let key = self.request.and_then(|id| trace.request(id).key.as_ref()).map(|key| format!("{key:?}"));
+        let is_value = |write: &Write| {
+            let has_reply =
+                write.new.as_ref().zip(self.value.as_ref()).is_some_and(|(new, value)| new.contains(value));
+            is_of_key(write) || has_reply || (key.is_some() && write.key.as_deref() == key.as_deref())
+        };
         let is_entry = matches!(input, Input::Entry(_));
         let mut left_out: usize = effects.iter().map(|(_, writes)| writes.len()).sum();
+        effects.retain(|(_, writes)| !reads.shows(writes));
+        let mut order: Vec<usize> = (0..effects.len()).collect();
+        order.sort_by_key(|&index| {
+            let (update, writes) = effects[index];
+            (!writes.iter().any(is_value), !reads.has_read(update, writes), involved(writes).is_none())
+        });
+        order.truncate(if is_entry { FIELDS_MAX } else { 0 });
+        order.sort_unstable();
         let mut rows = Vec::new();
-        for (update, writes) in effects.into_iter().take(if is_entry { FIELDS_MAX } else { 0 }) {
+        for (update, writes) in order.into_iter().map(|index| effects[index]) {
             let shown = involved(writes).map_or(writes, |index| &writes[index..=index]);
             left_out -= shown.len();
             rows.extend(changes(trace, update, &[shown]));

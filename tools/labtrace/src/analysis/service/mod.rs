@@ -1,9 +1,10 @@
 //! Explains a failure above Raft by the request that went wrong, instead of the one that noticed.
 //!
 //! A check rejects a reply, a client's request, or a wait. `origin` and `transactions` follow a reply back through its
-//! `lineage` to the first abnormal event, `damage` and `stuck` choose the `code` for that, and `life` lists the events. Nothing here
+//! `lineage` to the first abnormal event, `damage`, `stuck` and `clients` choose the `code` for that, and `life` lists the events. Nothing here
 //! affects a verdict.
 
+mod clients;
 mod code;
 mod copies;
 mod damage;
@@ -15,13 +16,12 @@ mod replicas;
 mod stuck;
 mod transactions;
 
-use std::collections::BTreeSet;
-
 use self::life::Life;
 use self::origin::{Fault, Observation};
-use self::replicas::{Delivery, Input, Replicas};
+pub(super) use self::replicas::Replicas;
+use self::replicas::{Delivery, Input};
 use super::calls::{end_of_handler, result_sender};
-use super::piece::{Evidence, method_call};
+use super::piece::Evidence;
 use super::positions::Position;
 use super::question::{Question, Symptom};
 use crate::event::EventKind;
@@ -43,7 +43,7 @@ pub(super) struct Explanation {
     pub(super) blames_a_vote: bool,
     pub(super) copy: Option<Section>,
     /// The life of the offending request, which replaces the other events.
-    pub(super) life: Option<Section>,
+    pub(super) life: Option<Life>,
     /// The events whose handling a rerun should record, most important first.
     pub(super) suspects: Vec<usize>,
 }
@@ -59,16 +59,20 @@ struct Case<'a> {
     explanation: Explanation,
 }
 
+/// `None` unless the failure is above Raft, in a run with requests.
+pub(super) fn replicas<'a>(trace: &'a Trace, question: Question<'_>) -> Option<Replicas<'a>> {
+    (question.is_above_raft() && !trace.requests.list.is_empty()).then(|| Replicas::of(trace))
+}
+
 /// `None` unless the failure is about a request. `node` is the first one involved.
-pub(super) fn explain(trace: &Trace, question: Question<'_>, node: usize) -> Option<Explanation> {
-    let has_event = matches!(trace.involved.rejected, Some(Rejected::Event(_)));
-    if has_event || !question.is_above_raft() || question.is_panic || trace.requests.list.is_empty() {
+pub(super) fn explain(replicas: &Replicas<'_>, question: Question<'_>, node: usize) -> Option<Explanation> {
+    let trace = replicas.trace;
+    if matches!(trace.involved.rejected, Some(Rejected::Event(_))) || question.is_panic {
         return None;
     }
-    let (replicas, end) =
-        (&Replicas::of(trace), trace.events.partition_point(|event| event.at <= question.moment.at));
-    let mut case =
-        Case { trace, replicas, question, end, life: Life::default(), explanation: Explanation::default() };
+    let end = trace.events.partition_point(|event| event.at <= question.moment.at);
+    let life = Life { end, ..Life::default() };
+    let mut case = Case { trace, replicas, question, end, life, explanation: Explanation::default() };
     match question.symptom {
         Symptom::Timeout => case.stuck(node)?,
         _ if question.line.is_some() || !(question.is_action || question.moment.node.is_some()) => {
@@ -77,13 +81,16 @@ pub(super) fn explain(trace: &Trace, question: Question<'_>, node: usize) -> Opt
         _ if question.subjects == [Subject::Client] && case.rejected_transaction().is_none() => {
             case.wrong_client()
         }
+        // A scripted server runs none of the student's code.
+        _ if trace.execution.nodes.iter().all(|&node| trace.is_client(node)) => return None,
+        _ if case.wrong_retry().is_some() => {}
         _ => case.wrong_server(),
     }
     let Case { life, mut explanation, .. } = case;
     explanation.suspects.splice(..0, life.abnormal.into_iter().chain(life.related.iter().copied()));
-    // A test's own selection of events gives way only to one that has an abnormal event.
-    let is_shown = life.abnormal.is_some() || (life.request.is_some() && question.timeline.is_none());
-    explanation.life = is_shown.then(|| life.section(replicas, end));
+    // A witness's events give way only to those with an abnormal one.
+    let is_shown = life.abnormal.is_some() || (life.request.is_some() && question.witness.is_none());
+    explanation.life = is_shown.then_some(life);
     Some(explanation)
 }
 
@@ -116,7 +123,13 @@ impl<'a> Case<'a> {
 
     /// Adds what the state machine ran for a delivery. `remark` completes the title.
     fn show_delivery(&mut self, delivery: &Delivery<'_>, remark: &str) {
-        self.show(self.ran_for(delivery) + remark, code::application(self.replicas, delivery));
+        let last = self.replicas.end_of_batch(delivery).index;
+        let batch = if last == delivery.index {
+            String::new()
+        } else {
+            format!(", and for the entries up to {last}")
+        };
+        self.show(self.ran_for(delivery) + remark + &batch, code::application(self.replicas, delivery));
     }
 
     fn ran_for(&self, delivery: &Delivery<'_>) -> String {
@@ -234,29 +247,21 @@ impl<'a> Case<'a> {
             }
             // Nothing is wrong with the votes, which leaves the coordinator.
             (_, Some(returned)) => {
-                self.explanation.suspects.extend(self.last_receipt(trace.events[returned].node, returned));
-                let event = &trace.events[returned];
-                let mut calls = trace.execution.calls.iter();
-                let call = calls.rfind(|call| call.node == event.node && call.returned_at == event.at);
-                self.explanation.evidence.extend(call.and_then(|call| method_call(trace, call)));
+                self.wrong_result(returned);
             }
             _ => {
-                self.life.request = replies.last().and_then(|&reply| trace.request_id(reply));
-                self.life.related = BTreeSet::from_iter(replies);
+                // Of a proof's operations, a read has the wrong result.
+                let is_read = |&&reply: &&usize| {
+                    trace.request_id(reply).is_some_and(|id| trace.request(id).action == Action::Get)
+                };
+                let read = replies.iter().find(is_read).copied();
+                self.life.request =
+                    read.or(replies.last().copied()).and_then(|reply| trace.request_id(reply));
+                if let Some(read) = read {
+                    self.show_reply(read, "");
+                }
+                self.life.related = replies.into_iter().collect();
             }
-        }
-    }
-
-    /// Shows where a client sent the request that a check has rejected.
-    fn wrong_client(&mut self) {
-        let trace = self.trace;
-        let is_request = |&event: &usize| trace.sent_request(event).is_some();
-        let send = self.last_moment().map(|event| trace.send_event(event)).find(is_request);
-        if let Some(send) = send {
-            self.show(
-                format!("with which {} sent {}", self.name(send), trace.events[send].text),
-                code::next_request(trace, send),
-            );
         }
     }
 }

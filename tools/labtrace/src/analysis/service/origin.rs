@@ -120,6 +120,22 @@ impl<'a> Observation<'a> {
         self.divergence(&self.agreement().filter(|_| !self.lineage.has_gap)?)
     }
 
+    /// For a duplicate: the request's first entry, if that has stored the value which the reply repeats.
+    pub(super) fn source_of_reply(&self) -> Option<&Link<'a>> {
+        let Reply::Value(value) = self.reply else { return None };
+        let last = self.lineage.links.last().filter(|last| last.effect == Effect::Duplicate)?;
+        let first =
+            self.lineage.links.iter().find(|link| link.delivery.request() == last.delivery.request())?;
+        let key = self.request.key.as_deref().map(self.watched_text);
+        let value = (self.watched_text)(value);
+        let mut writes = self.replicas.effects(first.delivery).flat_map(|(_, writes)| writes);
+        let has_stored = writes.any(|write| {
+            write.key.as_deref() != key.as_deref()
+                && write.new.as_deref().is_some_and(|new| new.contains(&value))
+        });
+        has_stored.then_some(first)
+    }
+
     pub(super) fn returns_value(&self) -> bool {
         matches!(self.request.action, Action::Get | Action::Swap { .. })
     }
@@ -244,19 +260,20 @@ impl<'a> Observation<'a> {
     /// The write that `value` has too often or too seldom. This needs no watched state.
     fn write_behind(&self, value: &str, expected: &str) -> Option<Fault<'a>> {
         let is_wrong = |link: &&Link<'_>, effects: &[Effect]| {
-            let written = self.replicas.request_of(link.delivery).and_then(|write| write.action.written());
-            written.filter(|_| effects.contains(&link.effect) && self.concerns_key(link)).is_some_and(
-                |written| {
-                    let [seen, due] = [value, expected].map(|text| {
-                        if written.is_empty() {
-                            usize::from(text.is_empty())
-                        } else {
-                            text.matches(written).count()
-                        }
-                    });
-                    if link.effect == Effect::Write { seen < due } else { seen > due }
-                },
-            )
+            let Some(action) = self.replicas.request_of(link.delivery).map(|write| &write.action) else {
+                return false;
+            };
+            let written =
+                action.written().filter(|_| effects.contains(&link.effect) && self.concerns_key(link));
+            written.is_some_and(|written| {
+                let [seen, due] = [value, expected].map(|text| match action {
+                    _ if written.is_empty() => usize::from(text.is_empty()),
+                    Action::Append(_) => text.matches(written).count(),
+                    // Elsewhere, its value could be part of another one.
+                    _ => usize::from(text.starts_with(written)),
+                });
+                if link.effect == Effect::Write { seen < due } else { seen > due }
+            })
         };
         let find = |effects| self.lineage.links.iter().find(|link| is_wrong(link, effects));
         let link = find(&[Effect::Duplicate, Effect::Rejected]).or_else(|| find(&[Effect::Write]))?;

@@ -25,11 +25,11 @@ pub(super) enum Input {
 }
 
 /// One input to a state machine.
-pub(super) struct Delivery<'a> {
-    pub(super) event: usize,
-    pub(super) node: usize,
+pub(in crate::analysis) struct Delivery<'a> {
+    pub(in crate::analysis) event: usize,
+    pub(in crate::analysis) node: usize,
     /// The last log index that the state includes afterwards.
-    pub(super) index: Index,
+    pub(in crate::analysis) index: Index,
     /// The term of that entry, if it is known. One node may act as several groups in turn, so the index is ambiguous.
     term: Option<Term>,
     pub(super) input: Input,
@@ -46,11 +46,11 @@ pub(super) struct Delivery<'a> {
 /// The text of each field and element.
 pub(super) type State<'a> = BTreeMap<&'a Field, BTreeMap<Option<&'a str>, &'a str>>;
 
-pub(super) struct Replicas<'a> {
+pub(in crate::analysis) struct Replicas<'a> {
     pub(super) trace: &'a Trace,
     pub(super) proposals: Proposals,
     /// By event.
-    pub(super) deliveries: BTreeMap<usize, Delivery<'a>>,
+    pub(in crate::analysis) deliveries: BTreeMap<usize, Delivery<'a>>,
     /// The fields that handlers write, such as a table of waiters. They differ between correct replicas.
     local: BTreeSet<&'a Field>,
     /// The fields that hold the index of the last entry.
@@ -236,7 +236,7 @@ impl<'a> Replicas<'a> {
         })
     }
 
-    pub(super) fn request_of(&self, delivery: &Delivery<'_>) -> Option<&'a Request> {
+    pub(in crate::analysis) fn request_of(&self, delivery: &Delivery<'_>) -> Option<&'a Request> {
         delivery.request().map(|id| self.trace.request(id))
     }
 
@@ -269,6 +269,20 @@ impl<'a> Replicas<'a> {
 
     pub(super) fn previous(&self, delivery: &Delivery<'_>) -> Option<&Delivery<'a>> {
         self.deliveries.get(&delivery.previous?)
+    }
+
+    /// True if the service took this delivery before it had changed anything for the previous one.
+    pub(in crate::analysis) fn ends_batch(&self, delivery: &Delivery<'_>) -> bool {
+        self.previous(delivery).is_some_and(|previous| !previous.is_exact && previous.updates.is_empty())
+    }
+
+    /// The last delivery that the service took before it changed anything for `first`.
+    pub(super) fn end_of_batch<'b>(&'b self, first: &'b Delivery<'a>) -> &'b Delivery<'a> {
+        let later = self.deliveries.range(first.event + 1..).map(|(_, delivery)| delivery);
+        let own = later.filter(|delivery| delivery.node == first.node);
+        let last = own.take_while(|delivery| self.ends_batch(delivery)).last();
+        // Without watched changes, a quick applier looks like one that takes batches.
+        last.filter(|last| !last.updates.is_empty()).unwrap_or(first)
     }
 
     /// A delivery and the earlier ones since its server started, latest first.
@@ -334,7 +348,7 @@ impl<'a> Replicas<'a> {
 }
 
 impl Delivery<'_> {
-    pub(super) fn request(&self) -> Option<RequestId> {
+    pub(in crate::analysis) fn request(&self) -> Option<RequestId> {
         if let Input::Entry(request) = self.input { request } else { None }
     }
 }

@@ -111,6 +111,52 @@ impl CallOutline {
         rows
     }
 
+    /// The rows that the outcome depends on, each with the number of helpers that lie between, in that order. They are the
+    /// `first` ones, the last decision, the sources of the reply, and the rows that define the variables and fields of those.
+    /// `feeds(earlier, row)` is true if `earlier` writes a field that `row` reads.
+    pub(crate) fn deciding_statements(
+        &self,
+        first: Vec<usize>,
+        feeds: impl Fn(usize, usize) -> bool,
+    ) -> Vec<(usize, usize)> {
+        let mut pending =
+            [first, self.deciding_rows(), self.sources_of_reply().into_iter().rev().collect()].concat();
+        pending.reverse();
+        let mut direct = Vec::new();
+        while let Some(row) = pending.pop() {
+            if !direct.contains(&row) {
+                direct.push(row);
+                pending.extend(self.earlier(row).find(|&earlier| feeds(earlier, row)));
+                pending.extend(self.definitions(row));
+            }
+        }
+        let mut rows = Vec::new();
+        for row in direct {
+            rows.push((row, 0));
+            // A statement that only writes a field decides nothing.
+            let helpers = self.within(row).skip(1).rev();
+            for inner in helpers.filter(|&inner| self.rows[inner].is_decision() || !self.rows[inner].is_write)
+            {
+                rows.push((inner, self.stack(inner).take_while(|&caller| caller != row).count()));
+            }
+        }
+        rows.sort_by_key(|&(_, depth)| depth);
+        rows
+    }
+
+    /// A row, its callers, and the rows that define their variables. Together they name the path to each field that it reads.
+    pub(crate) fn context(&self, row: usize) -> Vec<usize> {
+        let mut rows: Vec<usize> = self.stack(row).collect();
+        let mut next = 0;
+        while let Some(&row) = rows.get(next) {
+            let new: Vec<usize> =
+                self.definitions(row).into_iter().filter(|row| !rows.contains(row)).collect();
+            rows.extend(new);
+            next += 1;
+        }
+        rows
+    }
+
     /// The rows of the same call as `row`, including that one.
     fn siblings(&self, row: usize) -> impl DoubleEndedIterator<Item = usize> {
         let own = &self.rows[row];

@@ -122,8 +122,9 @@ impl ExecutionRecorder {
                 line: format!("{file}:{}", own.line).into(),
                 end_line: own.end_line,
                 nested: next..next + own.nested,
-                is_write: !own.writes.is_empty(),
+                writes: own.writes.iter().map(|&field| field.into()).collect(),
                 syntax: tables::syntax(&own.syntax),
+                reads: tables::reads(&own.syntax),
             };
             statements.extend((known.statement + 1..).zip(function.statements).map(statement));
             sites.extend(function.sites.iter().map(tables::site));

@@ -1,6 +1,7 @@
 //! Converts the static tables of traced code to the types of a trace.
 
 use labrpc::watching;
+use labtrace::execution::FieldRead;
 use labtrace::steps::{Site, SiteKind, StatementKind, Syntax};
 
 pub(super) fn site(site: &watching::Site) -> Site {
@@ -35,4 +36,12 @@ pub(super) fn syntax(syntax: &watching::Syntax) -> Syntax {
         binds: names(syntax.binds),
         uses: names(syntax.uses),
     }
+}
+
+pub(super) fn reads(syntax: &watching::Syntax) -> Vec<FieldRead> {
+    syntax
+        .reads
+        .iter()
+        .map(|&(field, key)| FieldRead { field: field.into(), key: key.map(String::from) })
+        .collect()
 }

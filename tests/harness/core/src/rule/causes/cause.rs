@@ -23,6 +23,8 @@ pub(super) enum Condition {
     IndexPanic,
     /// The service panicked on an error from `decode`.
     DecodePanic,
+    /// The run does not prove that the lock's holder alone is at fault.
+    NotOnlyHolder,
 }
 
 /// What a failed run has recorded.
@@ -31,17 +33,19 @@ pub(crate) struct Facts<'a> {
     /// The owner of the line that the report blames.
     pub(crate) part: Option<Part>,
     pub(crate) is_self_deadlock: bool,
+    pub(crate) is_holders_fault: bool,
     /// The observed behaviour, which includes the message of a panic. `unwrap` keeps only the text of an error.
     pub(crate) seen: &'a str,
 }
 
 impl Condition {
-    pub(super) fn holds(&self, Facts { part, is_self_deadlock, seen }: Facts<'_>) -> bool {
+    pub(super) fn holds(&self, Facts { part, is_self_deadlock, is_holders_fault, seen }: Facts<'_>) -> bool {
         const INDEX_ERRORS: [&str; 3] = ["out of bounds", "out of range", "subtract with overflow"];
         match self {
             Condition::Blocked => part.is_some(),
             Condition::SelfDeadlock => is_self_deadlock,
             Condition::NoSelfDeadlock => !is_self_deadlock,
+            Condition::NotOnlyHolder => !is_holders_fault,
             Condition::IndexPanic => {
                 part == Some(Part::Raft) && INDEX_ERRORS.iter().any(|error| seen.contains(error))
             }

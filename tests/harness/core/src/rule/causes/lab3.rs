@@ -95,7 +95,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
             "the renewal thread is late or has exited"
             | "a handle that acquires again starts no renewal thread"
             | "the renewal thread of an earlier acquisition clears the state";
-        LOCK_IS_KEPT, ONE_HOLDER, RELEASES_ITS_OWN:
+        LOCK_IS_KEPT, ONE_HOLDER, RELEASES_ITS_OWN [NotOnlyHolder]:
             "the record is written with a put instead of a swap"
             | "two handles have the same ID"
             | "a waiter takes over too early, or the holder renews too late";

@@ -67,7 +67,7 @@ mod tests {
 
     #[test]
     fn a_cause_is_possible_unless_its_condition_is_false() {
-        let nothing = Facts { part: None, is_self_deadlock: false, seen: "" };
+        let nothing = Facts { part: None, is_self_deadlock: false, is_holders_fault: false, seen: "" };
         let malformed = format!("{:?}", labrpc::codec::decode::<u64>(&[]));
         let [overflow, decode] =
             [(Part::Raft, "attempt to subtract with overflow"), (Part::Service, &malformed)]
@@ -94,6 +94,12 @@ mod tests {
             (rule::EXECUTED_ONCE, "3b", nothing, &["the snapshot omits"]),
             (rule::READ_NEEDS_MAJORITY, "2e", nothing, &["the leader skips", "stale replies"]),
             (rule::EACH_HOLDER_COUNTS, "3e", nothing, &["a waiter", "a waiter", "a waiter"]),
+            (
+                rule::LOCK_IS_KEPT,
+                "3e",
+                Facts { is_holders_fault: true, ..nothing },
+                &["the renewal", "a handle", "the renewal"],
+            ),
             (rule::safety("a course's own rule about a vote", ""), "2a", nothing, &[]),
         ] {
             let causes = rule.usual_causes(stage, facts);

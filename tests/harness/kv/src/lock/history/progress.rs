@@ -14,7 +14,7 @@ impl LockHistory {
         self.context.involve(rule, [self.node_of(program)]);
     }
 
-    fn node_of(&self, program: usize) -> NodeId {
+    pub(super) fn node_of(&self, program: usize) -> NodeId {
         let nodes = self.context.nodes();
         nodes.of(nodes.servers + program)
     }
@@ -25,9 +25,11 @@ impl LockHistory {
         let now = self.context.world().now();
         let lapses = mem::take(&mut self.entries.lock().lapses);
         if let Some(lapse) = lapses.into_iter().find(|lapse| lapse.since >= healthy) {
-            // After a takeover, the rejected call is the last `acquire`, on whichever client.
-            self.involve(rule::HOLDER_KNOWS, lapse.holder);
-            self.fail(lapse.rule, lapse.expected, lapse.seen);
+            let Some(denial) = lapse.denial else { self.fail_takeover(rule::LOCK_IS_KEPT, lapse.token) };
+            let holder = self.entries.lock().tokens[&lapse.token].program;
+            self.involve(rule::HOLDER_KNOWS, holder);
+            let seen = format!("C{holder} holds the lock, but its `is_held` {denial}");
+            self.fail(rule::HOLDER_KNOWS, format!("C{holder}'s `is_held` returns true"), seen);
         }
         let stuck = self.entries.lock().releasing(healthy, now);
         if let Some((program, waited)) = stuck {
