@@ -49,7 +49,7 @@ test("a coordinator crashes after the votes, and another client releases its loc
   await click("Get all");
   await stepUntil(async () => /C0, attempt 1\s+Abort/.test(await tab.innerText("#attempts")));
   await tab.getByRole("slider").press("End");
-  assert.equal(await tab.innerText("#attempts"), "No attempt holds a lock.");
+  assert.equal(await tab.innerText("#attempts"), "Each shard that voted Yes has replied to Resolve.");
   assert.match(await tab.innerText("#callers"), /transact\(\[Get\("k0"\), Get\("k7"\)\]\) -> \["", ""\]/);
 });
 

@@ -16,9 +16,10 @@ const NO_PROGRESS = { least: 3e6, interval: 250e3 };
 export function findLackOfProgress(run) {
   let period = { from: 0, to: 0, symptom: "" };
   const isLong = () => period.symptom !== "" && period.to - period.from >= NO_PROGRESS.least;
+  const groups = run.groups.length > 0 ? run.groups : [undefined];
   for (let time = 0; time <= run.end; time += NO_PROGRESS.interval) {
-    const groups = run.groups.length > 0 ? run.groups : [undefined];
-    const symptom = groups.map((group) => symptomOf(stateAt(run, run.momentAt(time), group).servers)).find(Boolean) ?? "";
+    const known = run.variables.isInGap(time) ? [] : groups;
+    const symptom = known.map((group) => symptomOf(stateAt(run, run.momentAt(time), group).servers)).find(Boolean) ?? "";
     if (symptom === period.symptom) period.to = time;
     else if (isLong()) break;
     else period = { from: time, to: time, symptom };

@@ -289,11 +289,12 @@ impl Explorer<'_> {
             self.workers.run(candidate, self.support, Wanted::default())
         };
         let (mut failure, mut outcomes) = run(&candidate)?.failure.ok_or_else(|| {
-            let question = match labrpc::is_std_seeded() {
-                true => "does a `static` keep state between runs?",
-                false => "does your code iterate over a `HashMap` or `HashSet`, or use a `static`?",
+            let suspects = match labrpc::is_std_seeded() {
+                true => "a `static` that keeps state between runs",
+                false => "a `static`, and for iteration over a `HashMap` or `HashSet`",
             };
-            let text = format!("a run failed, but not when repeated; {question}\n  {}", failure.summary);
+            let text =
+                format!("a run failed, but not when repeated; look for {suspects}\n  {}", failure.summary);
             NoReply::Error(SearchError::Other(text))
         })?;
         'shrinking: loop {

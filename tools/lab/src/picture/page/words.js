@@ -111,7 +111,7 @@ export const words = {
   attempt: localized("{client}, attempt {number}", "{client}，尝试 {number}"),
   undecided: localized("undecided", "尚无决议"),
   locks: localized("locks {keys} on shard {shard}", "锁住分片 {shard} 上的 {keys}"),
-  noLocks: localized("No attempt holds a lock.", "没有尝试持有锁。"),
+  noLocks: localized("Each shard that voted Yes has replied to Resolve.", "投了 Yes 的分片都已响应 Resolve。"),
   callers: localized("Clients and controllers", "客户端和控制器"),
   lastSent: localized("last step: {request}", "最近一步：{request}"),
   stepProtocol: localized("by protocol", "按协议步骤"),
@@ -138,7 +138,7 @@ export const words = {
     off: localized(
       "To see the real values, add `#[derive(Debug)]` to your state, and create its lock with `Mutex::watched(state)`.",
       "要查看真实的值，请给状态加上 `#[derive(Debug)]`，并用 `Mutex::watched(state)` 创建它的锁。"),
-    available: localized("This run did not record variables: it ended at a `todo!` or a limit, or it did not replay identically.", "这次运行没有记录变量：它停在了 `todo!` 或某个上限，或者无法原样重放。"),
+    available: localized("This run did not record variables.", "这次运行没有记录变量。"),
     polled: localized("These are the values at the last call to `watch`.", "这些是上一次调用 `watch` 时的值。"),
     sampled: localized("The state is large, so some changes appear late and without their line.", "状态很大，有些变化会延迟出现，且没有行号。"),
     too_large: localized("This run is too large to record its variables.", "这次运行太大，无法记录变量。"),
@@ -214,7 +214,6 @@ export const words = {
     disk: localized("waiting for the disk", "等待磁盘"),
     stall: localized("stalled", "停顿"),
   },
-  usualCauses: localized("Usual causes", "常见原因"),
   noLine: localized("The line of this change was not recorded.", "没有记录这次变化的行号。"),
   otherSource: localized("These are your current files. Other code may have recorded this trace.", "这里显示的是你当前的文件，而这份执行轨迹可能是用别的代码录下的。"),
   noSuchSource: localized("This line is not in your files.", "这一行不在你的文件中。"),
@@ -234,6 +233,7 @@ export const words = {
   unknownLine: localized(
     "If this line is in a function, that function either was never called, or needs `#[labrpc::traced]` to be recorded.",
     "如果这一行在函数里，那么这个函数要么从未被调用，要么需要加上 `#[labrpc::traced]` 才能被记录。"),
+  noStatements: localized("This run recorded no statements.", "这次运行没有记录任何语句。"),
   noStatement: localized("This line has no statement of its own. Click a line of code.", "这一行没有自己的语句。请点击一行代码。"),
   longRun: localized(
     "This run is long. To record more of it, rerun with the environment variable `LAB_FULL_TRACE` set to 1.",
@@ -251,6 +251,7 @@ export const words = {
 
   // The lists.
   story: localized("Failure", "失败经过"),
+  eventsOf: localized("Events {subject}", "事件：{subject}"),
   messages: localized("Messages", "消息"),
   events: localized("Events", "事件"),
   noMessages: localized("None in flight.", "没有传输中的消息。"),
@@ -272,8 +273,6 @@ export const words = {
   event: localized("Selected event", "这个事件"),
   noEvent: localized("Select an event to see what caused it.", "选择一个事件，查看它的起因。"),
   reason: localized("Cause", "起因"),
-  likelyReason: localized("Likely cause", "可能的起因"),
-  noReason: localized("a timeout, a client or the test", "超时、客户端或测试"),
   before: localized(
     "The first event happened before the second and may have caused it, through {count} messages.",
     "第一个事件在第二个之前，并可能经过 {count} 条消息导致了它。"),

@@ -31,7 +31,7 @@
  *   waits: {from_us: number, sites: WaitSite[]} & Record<"node" | "site" | "since" | "length", number[]>}} [execution]
  * @property {{sites: Site[], texts: string[], last_lines?: number[], frames: Frame[], activations: Activation[], is_partial: boolean,
  *   focus: [number, number] | null}} [steps]
- * @property {{nodes: number[], is_timeout: boolean, causes: string[], location?: string}} [diagnosis]
+ * @property {{nodes: number[], is_timeout: boolean, location?: string}} [diagnosis]
  * @property {FailureReport} [report]
  *
  * @typedef {{kind: "argument" | "local" | "condition" | "operand" | "arm" | "key", name?: string, span: number[], is_negated?: boolean}} Site

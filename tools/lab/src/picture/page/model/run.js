@@ -283,6 +283,15 @@ export class Run {
   }
 
   /**
+   * The event whose code stands for this one's. For the call of an operation, that is the client's first request.
+   * @param {number} event
+   */
+  withCode(event) {
+    const next = this.kind[event] === KIND.CALLED ? this.node.indexOf(this.node[event], event + 1) : -1;
+    return this.kind[next] === KIND.REQUEST ? next : event;
+  }
+
+  /**
    * The state changes that an event caused.
    * @param {number} event
    */

@@ -76,7 +76,7 @@ export function locationOf(run, selection) {
 }
 
 /** @type {(run: TracedRun, subject: {write: number | null, event: number | null}) => Path} The statements behind a write or an event. */
-export const pathOf = ({ execution }, { write, event }) => (write === null ? execution.pathOfEvent(event ?? -1) : execution.originOf(write).path);
+export const pathOf = (run, { write, event }) => (write === null ? run.execution.pathOfEvent(run.withCode(event ?? -1)) : run.execution.originOf(write).path);
 
 /**
  * The node that the panels show.

@@ -76,7 +76,7 @@ export class Steps {
    * @param {number} event
    */
   ofEvent(event) {
-    const [producer, handler] = [this.producers.get(event), this.handlers.get(event)];
+    const [producer, handler] = [this.producers.get(this.run.withCode(event)), this.handlers.get(event)];
     return this.run.kind[event] === KIND.RECEIVED ? handler ?? producer : producer ?? handler;
   }
 

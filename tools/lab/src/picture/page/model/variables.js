@@ -74,6 +74,14 @@ export class Variables {
     return this.exact.has(what) && this.histories[node].size > 0;
   }
 
+  /**
+   * True if Raft's variables were not recorded at this time, so that they are out of date.
+   * @param {number} time
+   */
+  isInGap(time) {
+    return this.gap[0] <= time && time < this.gap[1];
+  }
+
   /** @param {string} meaning */
   has(meaning) {
     return this.fields.some((field) => field.meaning === meaning);

@@ -1,6 +1,7 @@
 // Explains the selected event: what it changed and by which rule, what caused it, and how it relates to a second one.
 import { button, html } from "../dom.js";
 import { ROLES, WHAT } from "../model/file.js";
+import { pathOf } from "../model/selection.js";
 import { say, words } from "../words.js";
 import { writeInWords } from "./listing.js";
 /** @import { Run } from "../model/run.js" */
@@ -19,7 +20,7 @@ export function details(page) {
   /** @type {HTMLElement[]} */
   const parts = [html("p", {}, html("small", {}, `${view.timeInWords(run.at[event])} `), html("b", {}, run.inWords(event)))];
   if (second !== null) parts.push(html("p", {}, link(second)), html("p", {}, view.relation));
-  const hasPath = run.steps.ofEvent(event) !== undefined || run.execution.pathOfEvent(event).lines.length > 0;
+  const hasPath = run.steps.ofEvent(event) !== undefined || pathOf(run, { write: null, event }).lines.length > 0;
   const origin = hasPath || run.variables.locations.get(event) ? event : run.sending[event];
   const location = run.variables.locations.get(origin);
   const label = hasPath ? words.stepThrough : location && html("code", {}, location);
@@ -37,8 +38,8 @@ export function details(page) {
   }
   parts.push(...aboutOperation(run, event));
   // Only a message's arrival or loss has a cause that is certain.
-  const reason = run.sending[event] === event ? words.likelyReason : words.reason;
-  parts.push(html("p", {}, `${reason}: `, run.cause[event] < 0 ? words.noReason : link(run.cause[event])));
+  const mark = run.sending[event] === event ? words.inferredMark : "";
+  if (run.cause[event] >= 0) parts.push(html("p", {}, `${words.reason}${mark}: `, link(run.cause[event])));
   if (run.verdict?.elsewhere?.[0] === event) parts.push(html("p", {}, words.elsewhere), html("code", {}, run.verdict.elsewhere[1]));
   return parts;
 }

@@ -38,8 +38,6 @@ export function drawVerdict({ run, view, revision }) {
   byId("banner").hidden = !verdict;
   byId("reportedCode").hidden = !run.hasEarlierCode;
   byId("report").replaceChildren(...reportElements(file));
-  const causes = file.diagnosis?.causes ?? [];
-  byId("causes").replaceChildren(causes.length > 0 ? html("h2", {}, words.usualCauses) : "", ...causes.map((cause) => html("p", {}, ...withCode(cause))));
   for (const control of document.querySelectorAll("[data-raft]")) control.toggleAttribute("hidden", run.servers === 0);
   if (isAboutWaiting(file)) set(byId("threads"), { open: true });
 

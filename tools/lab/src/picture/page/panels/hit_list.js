@@ -70,6 +70,7 @@ export class HitList {
   hints(count) {
     const { run, selection: { hitLine } } = this.page;
     const { hits, execution } = run;
+    if (!execution.data?.functions.length) return [words.noStatements];
     if (hits.statementAt(hitLine) === null) return [execution.functionAt(hitLine) ? words.noStatement : words.unknownLine];
     const hints = [];
     if (!hits.isComplete && run.file.steps) hints.push(count === 0 ? `${words.longRun} ${words.logToRecord}` : words.longRun);

@@ -50,7 +50,7 @@ export class Inspector {
     byId("inferred").hidden = !server;
     byId("scripted").hidden = !server?.isScripted;
     const [from, to] = run.variables.gap;
-    const isInGap = server !== undefined && from <= page.time && page.time < to;
+    const isInGap = server !== undefined && run.variables.isInGap(page.time);
     render(set(byId("gap"), { hidden: !isInGap }), [from, to], () => [say(words.variablesGap, { from: seconds(from), to: seconds(to) })]);
     set(byId("variables"), { "data-stale": server?.status === "crashed" });
     if (server) {

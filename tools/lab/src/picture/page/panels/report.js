@@ -12,7 +12,7 @@ import { baseName } from "../model/execution.js";
  * @property {{indent: number, text: string}} [sentence]
  * @property {string} [preformatted]
  * @property {{number: number, text: string}} [step]
- * @property {{line: {at: Duration, who: string, what: string, end: string, is_marked: boolean}}} [event]
+ * @property {{index: number | null, line: {at: Duration, who: string, what: string, end: string, is_marked: boolean}}} [event]
  * @property {{text: string, source: ReportSource | null}} [change]
  * @property {{level: string, columns: string[], text: string, source: ReportSource | null}} [detail]
  * @property {string[][]} [table]

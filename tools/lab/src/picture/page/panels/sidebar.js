@@ -45,10 +45,14 @@ export class Sidebar {
       const end = returned === null ? "" : say(words.returned, { time: view.timeInWords(run.at[returned]) });
       return { event: called, text: `${run.names[run.node[called]]}  #${number} ${text}${end}`, number: 0 };
     });
-    const steps = [...operations, ...told.map(([event, text], place) => ({ event, text, number: place + 1 }))];
+    // The rows of a request's life call it "it", and only the title names it.
+    const section = run.file.report?.sections.find(({ kind }) => kind === "events");
+    const marked = section?.rows.find(({ event }) => event?.line.is_marked)?.event?.index;
+    const steps = [...operations, ...told.map(([event, text], place) => ({ event, text: event === marked ? `> ${text}` : text, number: place + 1 }))];
     const list = byId("story");
     const isNew = render(list, [page.revision, selection.event, selection.code !== null], () => [
       rule && html("li", { class: "hint" }, say(words.rule, { rule })),
+      section ? html("li", { class: "hint" }, say(words.eventsOf, { subject: section.title })) : "",
       ...steps.sort((one, other) => one.event - other.event).map(({ event, text, number }) =>
         html("li", { "data-proof": !number, "aria-current": event === selection.event && "true" },
           html("button", { type: "button", class: "item", click: () => page.dispatch({ type: "event", event }) },
