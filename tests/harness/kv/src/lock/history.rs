@@ -19,8 +19,8 @@ use labrpc::NodeId;
 use labtrace::analysis::{LockParty, Witness};
 use parking_lot::Mutex;
 
-use super::program::Program;
 use super::takeover::Takeover;
+use crate::cluster::RequestLog;
 
 /// The history, which all nodes share.
 #[derive(Clone)]
@@ -189,9 +189,15 @@ impl LockHistory {
         self.before(program)
     }
 
-    /// Checks the token that `acquire` returned.
-    pub(super) fn acquired(&self, by: &Program, before: Before, token: Token) {
-        let program = by.number;
+    /// Checks the token that `acquire` returned for the lock `name`.
+    pub(super) fn acquired(
+        &self,
+        program: usize,
+        before: Before,
+        token: Token,
+        name: &str,
+        calls: &RequestLog,
+    ) {
         let now = self.context.world().now();
         let earlier = self.entries.lock().tokens.get(&token).copied();
         let expected = "a fencing token higher than all previous tokens";
@@ -217,9 +223,9 @@ impl LockHistory {
         let previous = previous.map(|(&token, &tenure)| (token, tenure));
         let first_call = before.next_call;
         if let Some((lost, tenure)) = previous.filter(|(_, tenure)| !tenure.is_given_up) {
-            let holder = by.calls.of_client(self.node_of(tenure.program), tenure.first_call..u64::MAX);
-            let waiter = by.calls.of_client(by.node, first_call..u64::MAX);
-            entries.takeovers.insert(lost, Takeover::of(by.name, &holder, &waiter));
+            let holder = calls.of_client(self.node_of(tenure.program), tenure.first_call..u64::MAX);
+            let waiter = calls.of_client(self.node_of(program), first_call..u64::MAX);
+            entries.takeovers.insert(lost, Takeover::of(name, &holder, &waiter));
         }
         let previous = previous.filter(|_| entries.is_observed);
         let tenure = Tenure {

@@ -109,7 +109,7 @@ impl Program {
         let lock = self.lock();
         let token = self.context.call("acquire", || lock.acquire());
         self.note(format!("acquires the lock with token {}", token.0));
-        self.history.acquired(self, before, token);
+        self.history.acquired(self.number, before, token, self.name, &self.calls);
         self.first_call_as_holder.set(self.world.calls_made() + 1);
         self.announce(Activity::Holding);
         if self.history.is_observed() {
