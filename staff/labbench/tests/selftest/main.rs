@@ -1,5 +1,6 @@
 //! Tests of the harness itself, run against the reference. They need the `solution` feature.
 
+mod deciding;
 mod outlines;
 mod traced;
 mod values;

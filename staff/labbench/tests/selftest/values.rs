@@ -204,7 +204,7 @@ fn a_value_that_cannot_be_formatted_costs_only_that_value() {
         assert_eq!((run.hash, &run.failure), (prepare(body).run().hash, &None), "fault {fault}");
         assert_eq!(run.trace.as_ref().unwrap().watching(), Watching::On, "fault {fault}");
         let faulty =
-            if fault < 5 { "<its `Debug` failed>".into() } else { "endless ".repeat(18) + "endless.." };
+            if fault < 5 { "<its `Debug` failed>".into() } else { "endless ".repeat(18) + "endless[…]" };
         assert_eq!(
             values(&run),
             ["before = 1".into(), "after = 2".into(), format!("faulty = {faulty}")].into()
