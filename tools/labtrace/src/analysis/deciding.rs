@@ -50,19 +50,17 @@ impl<'a> Deciding<'a> {
             |at: &Position| -> &'a Statement { &trace.execution.statements[step(trace, *at).statement] };
         let named =
             |row: usize| rows[row].iter().flat_map(|at| &statement(at).reads).map(|read| read.field.as_str());
-        let first = match outline.key {
-            // Any condition of its loop can keep a thread waiting.
-            _ if evidence.is_waiting => outline.decisions(),
-            Some(key) if question.is_panic => outline.stack(key).collect(),
-            _ => Vec::new(),
-        };
+        let panic = outline.key.filter(|_| question.is_panic);
+        let first = panic.map(|key| outline.stack(key).collect()).unwrap_or_default();
+        // Any condition of its loop can keep a thread waiting.
+        let further = if evidence.is_waiting { outline.decisions() } else { Vec::new() };
         let feeds = |writer: usize, reader: usize| {
             let mut written = rows[writer].iter().flat_map(|at| &statement(at).writes);
             written.any(|field| named(reader).any(|read| read == field))
         };
         let waits_until = evidence.is_waiting.then_some(question.moment.at);
         let mut reads = Vec::new();
-        for (row, depth) in outline.deciding_statements(first, feeds) {
+        for (row, depth) in outline.deciding_statements(first, further, feeds) {
             for &at in rows[row] {
                 for read in &statement(&at).reads {
                     reads.push(Read {

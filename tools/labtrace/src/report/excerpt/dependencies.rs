@@ -111,33 +111,37 @@ impl CallOutline {
         rows
     }
 
-    /// The rows that the outcome depends on, each with the number of helpers that lie between, in that order. They are the
-    /// `first` ones, the last decision, the sources of the reply, and the rows that define the variables and fields of those.
-    /// `feeds(earlier, row)` is true if `earlier` writes a field that `row` reads.
+    /// The rows that the outcome depends on, nearest first, each with its depth: the number of helpers that lie between. They
+    /// are the `first` ones, the last decision, the sources of the reply, the `further` ones, whose depth begins at 1, and the rows
+    /// that define the variables and fields of those. `feeds(earlier, row)` is true if `earlier` writes a field that `row` reads.
     pub(crate) fn deciding_statements(
         &self,
         first: Vec<usize>,
+        further: Vec<usize>,
         feeds: impl Fn(usize, usize) -> bool,
     ) -> Vec<(usize, usize)> {
-        let mut pending =
+        let nearest =
             [first, self.deciding_rows(), self.sources_of_reply().into_iter().rev().collect()].concat();
-        pending.reverse();
-        let mut direct = Vec::new();
-        while let Some(row) = pending.pop() {
-            if !direct.contains(&row) {
-                direct.push(row);
+        let mut seen = BTreeSet::new();
+        let mut rows = Vec::new();
+        for (depth, mut pending) in [nearest, further].into_iter().enumerate() {
+            pending.reverse();
+            while let Some(row) = pending.pop() {
+                if !seen.insert(row) {
+                    continue;
+                }
                 pending.extend(self.earlier(row).find(|&earlier| feeds(earlier, row)));
                 pending.extend(self.definitions(row));
-            }
-        }
-        let mut rows = Vec::new();
-        for row in direct {
-            rows.push((row, 0));
-            // A statement that only writes a field decides nothing.
-            let helpers = self.within(row).skip(1).rev();
-            for inner in helpers.filter(|&inner| self.rows[inner].is_decision() || !self.rows[inner].is_write)
-            {
-                rows.push((inner, self.stack(inner).take_while(|&caller| caller != row).count()));
+                rows.push((row, depth));
+                for inner in self.within(row).skip(1).rev() {
+                    // A statement that only writes a field decides nothing.
+                    if self.rows[inner].is_decision() || !self.rows[inner].is_write {
+                        rows.push((
+                            inner,
+                            depth + self.stack(inner).take_while(|&caller| caller != row).count(),
+                        ));
+                    }
+                }
             }
         }
         rows.sort_by_key(|&(_, depth)| depth);
