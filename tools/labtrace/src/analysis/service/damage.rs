@@ -204,16 +204,8 @@ impl<'a> Case<'a> {
 
     /// Says what a step of a transaction should have left, and adds the first Prepare of its attempt.
     fn name_wrong_value(&mut self, observed: &Observation<'a>, link: &Link<'a>) {
-        let attempt = |link: &Link<'_>| match self.replicas.request_of(link.delivery)?.action {
-            Action::Prepare { attempt, .. } | Action::Resolve(attempt, _) => Some(attempt),
-            _ => None,
-        };
-        let shard = |link: &Link<'_>| self.replicas.request_of(link.delivery)?.shard;
-        let is_own = |other: &&Link<'_>| {
-            attempt(other).is_some() && attempt(other) == attempt(link) && shard(other) == shard(link)
-        };
-        let first = observed.back_from(link).skip(1).filter(is_own).last();
-        self.life.related.extend(first.map(|other| other.delivery.event));
+        let first = observed.first_prepare(link);
+        self.life.related.extend(first.map(|position| observed.lineage.links[position].delivery.event));
         self.life.key = observed.request.key.as_deref().map(observed.watched_text);
         if let Some((key, value)) = observed.request.key.as_ref().zip(link.value.as_ref()) {
             self.explanation.anomaly = Some(format!(

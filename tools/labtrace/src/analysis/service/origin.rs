@@ -231,7 +231,8 @@ impl<'a> Observation<'a> {
         }
         let is_certain = unknown.iter().all(|other| other.delivery.is_exact || !self.concerns_key(other))
             || self.concerns_key(link) && self.write_to_key(link).is_some() && link.effect != Effect::Write;
-        is_certain.then(|| Fault::Delivery(link.clone(), self.write_to_key(link)))
+        let own = || Fault::Delivery(link.clone(), self.write_to_key(link));
+        is_certain.then(|| self.lost_before(link).unwrap_or_else(own))
     }
 
     fn is_put(&self, link: &Link<'_>) -> bool {

@@ -106,6 +106,36 @@ impl<'a> Observation<'a> {
         Some(self.step(noticed, None, String::new(), related))
     }
 
+    /// The first Prepare of the attempt to which the step at `link` belongs, by position.
+    pub(super) fn first_prepare(&self, link: &Link<'a>) -> Option<usize> {
+        let request = self.replicas.request_of(link.delivery)?;
+        let attempt = request.action.attempt()?;
+        let mut earlier =
+            self.lineage.links.iter().take_while(|other| other.delivery.event != link.delivery.event);
+        earlier.position(|other| {
+            self.replicas.request_of(other.delivery).is_some_and(|own| {
+                own.shard == request.shard
+                    && matches!(own.action, Action::Prepare { attempt: prepared, .. } if prepared == attempt)
+            })
+        })
+    }
+
+    /// The step or the copy that lost what a Prepare had recorded, if the Resolve at `link` has found none of that.
+    pub(super) fn lost_before(&self, link: &Link<'a>) -> Option<Fault<'a>> {
+        let links = &self.lineage.links;
+        let prepare = self.first_prepare(link)?;
+        let is_recorded = |write| self.writes(&links[prepare]).any(|(_, own)| is_same_element(own, write));
+        if self.writes(link).any(|(_, write)| is_recorded(write)) {
+            return None;
+        }
+        let resolve = links.iter().position(|other| other.delivery.event == link.delivery.event)?;
+        self.lost(prepare, resolve, "record its writes", true).filter(|fault| match fault {
+            Fault::Step(step) => step.write.is_some(),
+            Fault::Copy(_, differences, _) => !differences.is_empty(),
+            _ => false,
+        })
+    }
+
     /// The reply at `noticed` shows a lock of the attempt that the link at `prepare` has voted on.
     fn kept(&self, prepare: usize, resolve: Option<usize>, noticed: usize) -> Option<Fault<'a>> {
         let links = &self.lineage.links;
@@ -116,13 +146,17 @@ impl<'a> Observation<'a> {
                 .flat_map(|link| self.writes(link));
             own.new.is_some() && !later.any(|(_, write)| is_same_element(own, write))
         };
-        let (update, _) = self.writes(&links[prepare]).find(|(_, write)| is_left(write))?;
+        let update = self.writes(&links[prepare]).find(|(_, write)| is_left(write)).map(|(update, _)| update);
+        // Without variables, the replies decide. That also tells a rerun which steps to record.
+        if update.is_none() && self.replicas.has_effects() {
+            return None;
+        }
         let related = [prepare, noticed];
         Some(match resolve {
             Some(resolve) => {
                 self.step(resolve, None, ", which should release the attempt's locks".into(), related)
             }
-            None => self.step(prepare, Some(update), ", which should lock nothing".into(), related),
+            None => self.step(prepare, update, ", which should lock nothing".into(), related),
         })
     }
 
