@@ -276,6 +276,14 @@ test("the cluster view shows the clients, the store, and the operations that can
   await tab.context().close();
 });
 
+test("the events of a failure name their request, and an operation opens its client's code", async () => {
+  const { tab } = await openPage(browser, named("K01-3a-same_request_twice"));
+  assert.match(await tab.innerText("#story"), /Events of Append\(.*> S\d {1,2}applies it/s);
+  await tab.locator("#story [data-proof] button").last().click();
+  assert.match(await tab.innerText("#source .location"), /client\.rs:\d+$/);
+  await tab.context().close();
+});
+
 test("a map shows the key that the selected event names, however long ago it was written", async () => {
   const trace = readTrace("staff/released/order.trace");
   const { tab } = await openTrace(trace);

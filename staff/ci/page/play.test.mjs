@@ -328,6 +328,16 @@ test("a lack of progress is noted only while a majority could make progress", as
     await load('at 1s submit leader "a"');
     assert.match(await tab.innerText("#problems"), symptom);
   }
+  // The same symptom proves nothing while the variables are not recorded.
+  await tab.route("**/run", async (route) => {
+    const json = await (await route.fetch()).json();
+    const { what, value } = json.trace.changes;
+    for (const place of what.keys()) if (what[place] === 5) value[place] = 0;
+    json.trace.variables.gap_us = [1e6, 60e6];
+    await route.fulfill({ json });
+  });
+  await load('at 1s submit leader "a"');
+  assert.equal(await tab.innerText("#problems"), "");
 });
 
 for (const code of [["--bug", "K01"], REFERENCE]) {

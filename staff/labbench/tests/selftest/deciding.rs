@@ -1,14 +1,13 @@
 //! A report's section `state`, from the fields that real code names to their last changes.
 
 use std::collections::BTreeMap;
-use std::rc::Rc;
 use std::time::Duration;
 
-use harness_core::runner::Standalone;
-use harness_core::{Decoder, Observers, Scope, rule};
 use labrpc::sync::Mutex;
-use labrpc::{Config, Handlers, Recording, thread};
+use labrpc::thread;
 use labtrace::report::{Row, SectionKind};
+
+use super::outlines::report_on;
 
 #[derive(Debug, Default)]
 struct State {
@@ -78,29 +77,14 @@ impl Server {
 
 /// The values in the section `state`, if the test rejects `call`. The term changes once more after that call.
 fn state(call: fn(&Server) -> bool) -> Vec<String> {
-    let prepare = || {
-        let config = Config { record: Recording::Details, ..Config::new(1) };
-        Standalone::new(config, 1, Scope::Disk, &Decoder::NONE, move |context| {
-            context.observe(Rc::new(Observers::default()));
-            let world = context.world();
-            let node = world.add_node("S0");
-            let caller = context.clone();
-            world.start(node, Duration::from_secs(1), Handlers::new).expect("it starts immediately");
-            world.spawn_on(node, "worker", move || {
-                let server = Server { state: Mutex::watched(State::default()) };
-                server.prepare();
-                thread::sleep(Duration::from_millis(1));
-                caller.call("call", || call(&server));
-                thread::sleep(Duration::from_millis(1));
-                server.advance();
-            });
-            thread::sleep(Duration::from_secs(1));
-            context.reject_call(rule::MAJORITY_WINS, node, "call");
-            context.fail(rule::MAJORITY_WINS, "another result", "this result");
-        })
-    };
-    let trace = prepare().run_watched(&prepare()).trace.expect("it was recorded");
-    let report = trace.report.expect("it has failed");
+    let report = report_on(move |context| {
+        let server = Server { state: Mutex::watched(State::default()) };
+        server.prepare();
+        thread::sleep(Duration::from_millis(1));
+        context.call("call", || call(&server));
+        thread::sleep(Duration::from_millis(1));
+        server.advance();
+    });
     let mut values = Vec::new();
     for row in &report.section(SectionKind::State).expect("the code has read a field").rows {
         match row {

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use harness_core::runner::Standalone;
-use harness_core::{Decoder, Observers, Scope, rule};
+use harness_core::{Context, Decoder, Observers, Scope, rule};
 use labrpc::channel::{self, select as choose};
 use labrpc::sync::Mutex;
 use labrpc::{Config, Handlers, Recording, thread};
@@ -145,8 +145,8 @@ impl Server {
     }
 }
 
-/// The report of a check that rejects `call`, as it is read from a trace file.
-fn report(call: fn(&Server)) -> Report {
+/// The report of a check that rejects the `worker`'s call named "call", as it is read from a trace file.
+pub(super) fn report_on(worker: impl Fn(&Context) + Copy + Send + Sync + 'static) -> Report {
     let prepare = || {
         let config = Config { record: Recording::Details, ..Config::new(1) };
         Standalone::new(config, 1, Scope::Disk, &Decoder::NONE, move |context| {
@@ -155,19 +155,23 @@ fn report(call: fn(&Server)) -> Report {
             let node = world.add_node("S0");
             let caller = context.clone();
             world.start(node, Duration::from_secs(1), Handlers::new).expect("it starts immediately");
-            world.spawn_on(node, "worker", move || {
-                let server = Server { state: Mutex::watched(State::default()) };
-                server.prepare();
-                thread::sleep(Duration::from_millis(1));
-                caller.call("call", || call(&server));
-            });
+            world.spawn_on(node, "worker", move || worker(&caller));
             thread::sleep(Duration::from_secs(1));
             context.reject_call(rule::MAJORITY_WINS, node, "call");
             context.fail(rule::MAJORITY_WINS, "another result", "this result");
         })
     };
     let text = prepare().run_watched(&prepare()).trace.expect("it was recorded").write();
-    let mut report = TraceFile::read(&text).expect("it is whole").report.expect("it has failed");
+    TraceFile::read(&text).expect("it is whole").report.expect("it has failed")
+}
+
+fn report(call: fn(&Server)) -> Report {
+    let mut report = report_on(move |context| {
+        let server = Server { state: Mutex::watched(State::default()) };
+        server.prepare();
+        thread::sleep(Duration::from_millis(1));
+        context.call("call", || call(&server));
+    });
     for file in report.files() {
         file.source = source_lines(include_str!("outlines.rs"));
     }
