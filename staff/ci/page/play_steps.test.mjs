@@ -22,7 +22,7 @@ const notesBeside = (code) => tab.locator(".listing > *", { has: tab.locator("co
 test("a missed election opens at the count of votes, with both parts of its condition", async () => {
   await play(UNANIMITY);
   assert.deepEqual(await stack(), ["count_vote", "ask_for_vote"]);
-  assert.deepEqual(await notes(), ["state.has_majority() → true", "state.votes.contains(&false) → true"]);
+  assert.deepEqual(await notes(), ["state.has_majority() → true", "!state.votes.contains(&false) → false"]);
   assert.deepEqual(await notesBeside("fn count_vote"), ["voter = 1"]);
   assert.deepEqual(await notesBeside("state.votes[voter] = true"), ["votes[1]: false → true"]);
   assert.ok(await tab.isHidden("#logs"));
@@ -103,9 +103,11 @@ test("a thread is followed back across its wait, and to the thread that spawned 
 
 test("a selected event shows the step that handled it", async () => {
   await play(UNANIMITY);
-  await tab.locator("#story button", { hasText: "S0 <- S1" }).last().click();
+  await tab.getByRole("button", { name: "Events", exact: true }).click();
+  await tab.fill("#search", "granted, term 30");
+  await tab.getByRole("option", { name: /S0 ← S2\s+vote granted, term 30/ }).click();
   assert.deepEqual(await stack(), ["ask_for_vote"]);
-  assert.match(await tab.innerText("#source h2"), /S0 ← S1\s+vote granted, term 30/);
+  assert.match(await tab.innerText("#source h2"), /S0 ← S2\s+vote granted, term 30/);
 });
 
 test("a saved page has the call stack and the values, but no source text", async () => {
