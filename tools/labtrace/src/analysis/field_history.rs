@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::deciding::Read;
 use super::positions::{Position, step, step_of_update, steps_of};
-use super::service::Replicas;
+use super::replicas::Replicas;
 use crate::requests::SentRequest;
 use crate::trace::Trace;
 use crate::variables::{Field, Update, Watching, Write};

@@ -26,6 +26,7 @@ mod races;
 mod ranking;
 mod reads;
 mod relevance;
+mod replicas;
 mod replication;
 mod retries;
 mod rows;

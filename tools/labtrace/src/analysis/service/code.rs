@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::replicas::{Delivery, Input, Replicas};
 use crate::analysis::calls::{blocks, end_of_iteration, handlers, history, is_spawned, iterations};
 use crate::analysis::positions::{
     Position, step, step_at, step_before, step_of_event, step_of_update, steps_of,
 };
+use crate::analysis::replicas::{Delivery, Input, Replicas};
 use crate::event::EventKind;
 use crate::steps::{Frame, SiteKind};
 use crate::trace::Trace;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::lineage::Link;
-use super::replicas::{Input, Replicas};
+use crate::analysis::replicas::{Input, Replicas};
 use crate::report::{Detail, Level, Section, SectionKind};
 use crate::shorten::distinct;
 use crate::variables::{Field, abridged};

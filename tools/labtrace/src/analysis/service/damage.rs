@@ -3,11 +3,11 @@
 use super::copies::Difference;
 use super::lineage::{Effect, Link};
 use super::origin::{Fault, Observation};
-use super::replicas::Input;
 use super::transactions::WrongStep;
 use super::{Case, code, copies};
 use crate::analysis::calls::result_sender;
 use crate::analysis::piece::Evidence;
+use crate::analysis::replicas::Input;
 use crate::requests::{Action, Reply, Request};
 use crate::variables::{Update, Write, abridged};
 

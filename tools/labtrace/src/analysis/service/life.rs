@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::replicas::{Delivery, Input, Replicas};
 use crate::analysis::focus::exchange;
 use crate::analysis::reads::Reads;
+use crate::analysis::replicas::{Delivery, Input, Replicas};
 use crate::analysis::rows::changes;
 use crate::describe::{Line, seconds};
 use crate::event::{EntryId, EventKind};

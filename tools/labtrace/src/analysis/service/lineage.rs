@@ -6,7 +6,7 @@ use std::iter;
 use std::rc::Rc;
 
 use super::participant::{Contradiction, Operations, Participant};
-use super::replicas::{Delivery, Input, Replicas};
+use crate::analysis::replicas::{Delivery, Input, Replicas};
 use crate::requests::{Action, Attempt, Decision, Reply, Request};
 
 /// What a delivery should do.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::copies::{Difference, differences};
 use super::lineage::{Effect, Lineage, Link};
-use super::replicas::{Input, Replicas};
 use super::transactions::WrongStep;
+use crate::analysis::replicas::{Input, Replicas};
 use crate::requests::{Action, Reply, Request};
 use crate::variables::{Update, Write};
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::replicas::{Delivery, Input};
 use super::{Case, code};
 use crate::analysis::evidence::waiting_thread;
 use crate::analysis::focus::exchange;
+use crate::analysis::replicas::{Delivery, Input};
 use crate::analysis::threads::{Obstacle, obstacle, pending_since};
 use crate::execution::WaitKind;
 use crate::requests::{Reply, RequestId};

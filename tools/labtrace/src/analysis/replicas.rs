@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 use std::time::Duration;
 
-use crate::analysis::focus::exchange;
+use super::focus::exchange;
 use crate::event::{Direction, EventKind, Index, Payload, Term};
 use crate::log_commands::Proposals;
 use crate::outline::Outline;
@@ -25,11 +25,11 @@ pub(super) enum Input {
 }
 
 /// One input to a state machine.
-pub(in crate::analysis) struct Delivery<'a> {
-    pub(in crate::analysis) event: usize,
-    pub(in crate::analysis) node: usize,
+pub(super) struct Delivery<'a> {
+    pub(super) event: usize,
+    pub(super) node: usize,
     /// The last log index that the state includes afterwards.
-    pub(in crate::analysis) index: Index,
+    pub(super) index: Index,
     /// The term of that entry, if it is known. One node may act as several groups in turn, so the index is ambiguous.
     term: Option<Term>,
     pub(super) input: Input,
@@ -46,11 +46,11 @@ pub(in crate::analysis) struct Delivery<'a> {
 /// The text of each field and element.
 pub(super) type State<'a> = BTreeMap<&'a Field, BTreeMap<Option<&'a str>, &'a str>>;
 
-pub(in crate::analysis) struct Replicas<'a> {
+pub(super) struct Replicas<'a> {
     pub(super) trace: &'a Trace,
     pub(super) proposals: Proposals,
     /// By event.
-    pub(in crate::analysis) deliveries: BTreeMap<usize, Delivery<'a>>,
+    pub(super) deliveries: BTreeMap<usize, Delivery<'a>>,
     /// The fields that handlers write, such as a table of waiters. They differ between correct replicas.
     local: BTreeSet<&'a Field>,
     /// The fields that hold the index of the last entry.
@@ -236,7 +236,7 @@ impl<'a> Replicas<'a> {
         })
     }
 
-    pub(in crate::analysis) fn request_of(&self, delivery: &Delivery<'_>) -> Option<&'a Request> {
+    pub(super) fn request_of(&self, delivery: &Delivery<'_>) -> Option<&'a Request> {
         delivery.request().map(|id| self.trace.request(id))
     }
 
@@ -272,7 +272,7 @@ impl<'a> Replicas<'a> {
     }
 
     /// True if the service took this delivery before it had changed anything for the previous one.
-    pub(in crate::analysis) fn ends_batch(&self, delivery: &Delivery<'_>) -> bool {
+    pub(super) fn ends_batch(&self, delivery: &Delivery<'_>) -> bool {
         self.previous(delivery).is_some_and(|previous| !previous.is_exact && previous.updates.is_empty())
     }
 
@@ -348,7 +348,7 @@ impl<'a> Replicas<'a> {
 }
 
 impl Delivery<'_> {
-    pub(in crate::analysis) fn request(&self) -> Option<RequestId> {
+    pub(super) fn request(&self) -> Option<RequestId> {
         if let Input::Entry(request) = self.input { request } else { None }
     }
 }
