@@ -72,13 +72,36 @@ impl Record {
         match self.returned.as_ref().map(|(_, result)| result) {
             None => vec![with(self.list_operations(&[]), Status::Unknown)],
             Some(Ok(values)) => vec![with(self.list_operations(values), Status::Committed)],
-            Some(Err(Mismatch { key, value })) => {
+            Some(Err(mismatch)) => {
+                let stored = self.value_before(mismatch).unwrap_or(&mismatch.value);
                 vec![
                     with(self.list_operations(&[]), Status::Aborted),
-                    with(vec![read(key, value)], Status::Committed),
+                    with(vec![read(&mismatch.key, stored)], Status::Committed),
                 ]
             }
         }
+    }
+
+    /// The value of a mismatch without this call's own writes, which each operation sees. `None` if no `Expect` can have
+    /// failed on that value.
+    pub(super) fn value_before<'a>(&self, mismatch: &'a Mismatch) -> Option<&'a str> {
+        let mut before = None;
+        let mut own_writes = String::new();
+        let mut expected = "";
+        for operation in self.operations.iter().filter(|operation| operation.key() == mismatch.key) {
+            match operation {
+                Operation::Get(_) => {}
+                Operation::Expect(_, value) => {
+                    expected = value;
+                    if *value != mismatch.value {
+                        before = mismatch.value.strip_suffix(&own_writes).or(before);
+                    }
+                }
+                Operation::Write(_, Write::Append(element)) => own_writes += element,
+                Operation::Write(_, Write::Put(value)) => own_writes += &value[expected.len()..],
+            }
+        }
+        before
     }
 
     fn list_operations(&self, values: &[String]) -> Vec<labtxn::Operation> {

@@ -6,7 +6,7 @@ use labcheck::KvInput;
 use labgrading::Class;
 use labrpc::NodeId;
 use labshard::Write;
-use labshard::transactions::{Mismatch, Operation};
+use labshard::transactions::Operation;
 use labtxn::{Transaction, Verdict};
 
 use super::history::{Record, Returned};
@@ -75,7 +75,6 @@ impl CallLog {
         let Record { node, operations, .. } = &history.records[call];
         let own = Vec::from_iter(attempts.of(*node).take_while(|attempt| attempt.call == call));
         let gets = operations.iter().filter(|operation| matches!(operation, Operation::Get(_))).count();
-        let fails = |mismatch: &Mismatch, operation: &Operation| matches!(operation, Operation::Expect(key, value) if *key == mismatch.key && *value != mismatch.value);
         self.context.probe(if result.is_ok() { "committed transaction" } else { "mismatch" });
         // A single get is atomic by itself, so it may run as a plain get.
         let needs_commit = !matches!(operations[..], [] | [Operation::Get(_)]);
@@ -86,8 +85,8 @@ impl CallLog {
             Ok(values) if values.len() != gets => {
                 format!("It returned {} values for {gets} gets.", values.len())
             }
-            Err(mismatch) if !operations.iter().any(|operation| fails(mismatch, operation)) => {
-                "None of its `Expect` operations fails on that value.".into()
+            Err(mismatch) if history.records[call].value_before(mismatch).is_none() => {
+                "None of its `Expect` operations fails on that value, after the writes before it.".into()
             }
             _ => return,
         };
