@@ -34,7 +34,7 @@ pub(super) struct CallLog {
     pub(super) calls: RefCell<BTreeMap<u64, Call>>,
     /// The latest operation of each client.
     operations: RefCell<BTreeMap<NodeId, Operation>>,
-    sequence_numbers: RefCell<SequenceNumbers>,
+    pub(super) sequence_numbers: RefCell<SequenceNumbers>,
     /// The clients that have received `Executed` since their last operation returned.
     confirmed: RefCell<BTreeSet<NodeId>>,
     /// `None` before stage 4D.

@@ -108,7 +108,10 @@ impl ScenarioStore {
         self.store.history.borrow_mut().note_key(key);
         let invocation = Invocation { client, key: key.into(), input, expected: None };
         let client = self.clients[client].clone();
-        self.enqueue(client.node, move |queue| queue.wait(queue.store.begin_invocation(&client, invocation)));
+        self.enqueue(client.node, move |queue| {
+            queue.store.call_log.sequence_numbers.borrow_mut().invoked(client.node);
+            queue.wait(queue.store.begin_invocation(&client, invocation));
+        });
     }
 
     /// Queues a transaction. Its writes must be appends of [unique values](ScenarioStore::unique_value).

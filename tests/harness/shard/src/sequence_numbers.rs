@@ -2,7 +2,7 @@
 //!
 //! Gets are exempt, because they need no deduplication.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use harness_core::{Violation, rule};
@@ -19,9 +19,16 @@ pub(super) struct SequenceNumbers {
     writes: BTreeMap<(ClientId, u64, ShardId), FirstRequest>,
     /// The latest write from each node.
     latest: BTreeMap<NodeId, Rc<ExecuteArgs>>,
+    /// The nodes whose next write is known to belong to a new operation.
+    invoked: BTreeSet<NodeId>,
 }
 
 impl SequenceNumbers {
+    /// Notes that a client begins an operation, whose value may equal that of its previous one.
+    pub(super) fn invoked(&mut self, by: NodeId) {
+        self.invoked.insert(by);
+    }
+
     /// Checks and records a request. `name` gives a node's name.
     pub(super) fn sent(
         &mut self,
@@ -43,9 +50,10 @@ impl SequenceNumbers {
             return broken(rule::OWN_NUMBER, expected, *other, first);
         }
         self.writes.insert(id, (by, args.clone()));
+        let is_new_operation = self.invoked.remove(&by);
         match self.latest.insert(by, args.clone()) {
-            // Written values are unique within a run, except for the empty one.
-            Some(last) if last.action == args.action && !value.is_empty() => {
+            // A graded test writes unique values, except for the empty one.
+            Some(last) if !is_new_operation && last.action == args.action && !value.is_empty() => {
                 let expected = match last.client == args.client {
                     true => "the same sequence number in every retry, to any group",
                     false => "the same client ID in every retry, to any group",
