@@ -26,7 +26,7 @@ use crate::streams::{Purpose, Stream};
 
 pub use self::call_table::HeldMessage;
 pub use self::link_rules::{Effect, Kinds, LinkRule, LinkRuleId, Links, long_reordering, unreliable};
-pub use self::transit::Interception;
+pub use self::transit::{Copies, Interception};
 
 /// A node's traffic since the run began, excluding duplicates created by the network.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -184,13 +184,19 @@ impl Network {
     }
 
     /// Intercepts the request or the reply of a call. Returns false if that has no effect.
-    pub(crate) fn intercept(self: &Rc<Self>, call: u64, leg: Leg, how: Interception) -> bool {
+    pub(crate) fn intercept(self: &Rc<Self>, call: u64, leg: Leg, how: Interception, of: Copies) -> bool {
         let select = |message: &HeldMessage| message.call == call && message.leg == leg;
         let transit = self.transit.get().expect("interception is enabled");
         let picked = match how {
-            Interception::Drop | Interception::Deliver => {
-                [transit.take(select), self.take_held(select)].concat()
-            }
+            Interception::Drop | Interception::Deliver => match of {
+                Copies::All => [transit.take(select), self.take_held(select)].concat(),
+                Copies::InFlight => transit.take(select),
+                Copies::Held => {
+                    let mut held = self.held.borrow_mut();
+                    let last = held.iter().rposition(|packet| select(&packet.as_held()));
+                    last.map(|place| held.remove(place)).into_iter().collect()
+                }
+            },
             Interception::Hold => transit.take(select),
             Interception::Duplicate => Vec::from_iter(transit.copy(select)),
         };

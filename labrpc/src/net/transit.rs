@@ -21,6 +21,16 @@ pub enum Interception {
     Duplicate,
 }
 
+/// Which of a message and its duplicates an interception acts on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum Copies {
+    All,
+    InFlight,
+    /// The one that was held last.
+    Held,
+}
+
 /// The messages in flight with their keys, oldest first.
 #[derive(Default)]
 pub(super) struct Transit {

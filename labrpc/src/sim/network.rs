@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::World;
 use crate::ids::NodeId;
 use crate::message::Leg;
-use crate::net::{HeldMessage, Interception, LinkRule, LinkRuleId, Traffic};
+use crate::net::{Copies, HeldMessage, Interception, LinkRule, LinkRuleId, Traffic};
 use crate::record::What;
 
 /// The network.
@@ -84,7 +84,13 @@ impl World {
     ///
     /// Unless [`World::enable_interception`] has been called.
     pub fn intercept(&self, call: u64, leg: Leg, how: Interception) -> bool {
-        self.sim().net.intercept(call, leg, how)
+        self.intercept_copies(call, leg, how, Copies::All)
+    }
+
+    /// Like [`World::intercept`], for only some of the copies.
+    #[doc(hidden)]
+    pub fn intercept_copies(&self, call: u64, leg: Leg, how: Interception, of: Copies) -> bool {
+        self.sim().net.intercept(call, leg, how, of)
     }
 
     /// Returns the node's traffic so far.
