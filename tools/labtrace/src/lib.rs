@@ -17,9 +17,11 @@
 //! row                              one event, as text
 //! raft_fields  watching  unwatched Raft's state among the watched variables, and how they are recorded
 //! causes  server_state  describe   each event's cause, its effect on the servers, and its description
+//! annotations                      what is recorded beside the events
 //! trace                            all events in order, and how they are recorded
 //! inference                        what the events prove about a server, and what they leave open
 //! groups  shards                   which servers form a group, and which shards they own
+//! roles                            which servers vote, and which clients hold a lock
 //! meaning  write_text              what a field stands for, and how its changes read
 //! variables  execution  steps      the changes to watched variables; the threads' waits, statements and values
 //! event  outline  setup            the events, and what was unusual about the run
@@ -28,6 +30,7 @@
 
 #[allow(missing_docs)]
 pub mod analysis;
+mod annotations;
 mod append_reply;
 mod causes;
 mod describe;
@@ -45,6 +48,7 @@ mod raft_fields;
 pub mod report;
 #[allow(missing_docs)]
 pub mod requests;
+mod roles;
 mod row;
 mod server_state;
 mod setup;
@@ -74,6 +78,7 @@ pub use self::groups::{Group, renamed};
 pub use self::meaning::Subject;
 pub use self::outline::{Entries, Outline};
 pub use self::report::in_columns;
+pub use self::roles::{LockEvent, LockStep, SavedVoters};
 pub use self::row::{Kind, Row};
 pub use self::shards::{ShardChange, ShardEvent, ShardOwnership};
 pub use self::trace::note_end_of_fault;

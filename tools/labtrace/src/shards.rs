@@ -26,12 +26,21 @@ pub struct ShardEvent {
 pub enum ShardChange {
     /// A new configuration assigned the shard to this group.
     Assigned,
-    /// The group replied to Freeze.
+    /// The group applied or acknowledged Freeze.
     Frozen,
-    /// The group replied to Install.
+    /// The group applied or acknowledged Install.
     Installed,
-    /// The group confirmed that the shard was deleted.
+    /// The group applied or acknowledged Delete.
     Deleted,
+}
+
+/// A controller's call of `change` or `finish`. Times are in virtual microseconds.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ControllerCall {
+    pub(crate) node: usize,
+    pub(crate) text: String,
+    pub(crate) called_us: u64,
+    pub(crate) returned_us: Option<u64>,
 }
 
 /// A period during which a group owns a shard. Times are in virtual microseconds, or `None` for a step that was not
@@ -48,11 +57,11 @@ pub struct ShardOwnership {
     pub(crate) number: u64,
     /// When that configuration was appended to the configuration log.
     pub(crate) assigned_us: u64,
-    /// When the group replied to Install.
+    /// When the group first applied or acknowledged Install.
     pub installed_us: Option<u64>,
-    /// When it replied to Freeze.
+    /// The same for Freeze.
     pub frozen_us: Option<u64>,
-    /// When it confirmed that the shard was deleted.
+    /// The same for Delete.
     pub deleted_us: Option<u64>,
 }
 

@@ -12,9 +12,10 @@ use crate::execution::{Execution, Involvement, SpuriousWakeUp};
 use crate::groups::{Group, PLAIN, renamed};
 use crate::outline::Outline;
 use crate::requests::Requests;
+use crate::roles::{LockEvent, SavedVoters};
 use crate::server_state::ServerStates;
 use crate::setup::Setup;
-use crate::shards::ShardEvent;
+use crate::shards::{ControllerCall, ShardEvent};
 use crate::variables::{Source, Update, Watching, link};
 
 /// The maximum number of events in a trace. A correct implementation produces about a tenth of this.
@@ -35,6 +36,7 @@ pub struct Trace {
     pub(crate) proof: Vec<usize>,
     /// All migration steps since the start of the run.
     pub(crate) shards: Vec<ShardEvent>,
+    pub(crate) controller_calls: Vec<ControllerCall>,
     /// The shard involved in the failure.
     pub failed_shard: Option<usize>,
     /// The first action of each thread after a stall.
@@ -49,8 +51,9 @@ pub struct Trace {
     pub(crate) partitions: BTreeMap<usize, Vec<Vec<usize>>>,
     /// When a network fault ended, by the serial number of the event with which it began.
     pub(crate) fault_ends: BTreeMap<usize, Duration>,
-    /// True if some servers may not be voters, so a leader need not contact them all.
-    pub(crate) is_reconfigurable: bool,
+    /// Empty if the membership is fixed.
+    pub(crate) voters: Vec<SavedVoters>,
+    pub(crate) locks: Vec<LockEvent>,
     /// True if all servers but the first are scripted.
     pub(crate) is_scripted: bool,
     /// One for each recorded event.
@@ -411,54 +414,6 @@ impl Writer {
     /// Records the node names so far. They are needed to identify groups, and the run may never finish.
     pub fn named(&mut self, names: Vec<String>) {
         self.trace.names = names;
-    }
-
-    /// Records something unusual about the run, unless it has already been recorded.
-    pub fn note_setup(&mut self, at: Duration, fact: String) {
-        self.trace.setup.note(at, fact);
-    }
-
-    /// Records that the cluster's membership can change.
-    pub fn note_reconfigurable(&mut self) {
-        self.trace.is_reconfigurable = true;
-    }
-
-    /// Records that all servers but the first are scripted.
-    pub fn note_scripted(&mut self) {
-        self.trace.is_scripted = true;
-    }
-
-    /// Records that a node's clock now advances by `rate` nanoseconds per millisecond.
-    pub fn clock_rate(&mut self, at: Duration, node: usize, rate: u64) {
-        self.trace.setup.set_clock_rate(at, node, rate);
-    }
-
-    /// Records that a node's pause begins or ends.
-    pub fn pause(&mut self, at: Duration, node: usize, begins: bool) {
-        self.trace.pauses.push((at, node, begins));
-    }
-
-    /// Records that the latest network change was a partition, with these nodes on each side.
-    pub fn partitioned(&mut self, sides: Vec<Vec<usize>>) {
-        let Trace { events, sources, partitions, .. } = &mut self.trace;
-        if let Some(index) = events.iter().rposition(|event| matches!(event.deed, EventKind::Network)) {
-            partitions.insert(sources[index].serial, sides);
-        }
-    }
-
-    /// Records a migration step.
-    pub fn shard_event(&mut self, event: ShardEvent) {
-        self.trace.shards.push(event);
-    }
-
-    /// Records the shard involved in the failure.
-    pub fn failed_shard(&mut self, shard: usize) {
-        self.trace.failed_shard = Some(shard);
-    }
-
-    /// Records the result of the linearizability check.
-    pub fn judged(&mut self, orders: Vec<Linearization>, proof: Vec<usize>) {
-        (self.trace.orders, self.trace.proof) = (orders, proof);
     }
 
     /// Records the start of a stall. Stalls are numbered from 0 in the order in which they are recorded.

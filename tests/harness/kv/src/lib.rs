@@ -23,6 +23,8 @@ pub use self::cluster::{Client, KvCluster, Pending, Use};
 pub use self::generators::{ClientLoad, ClientProfile};
 pub use self::history::{History, Invocation};
 pub use self::lock::{Doing, Interruption, LEASE, Program, Programs, Refused, Turn};
+#[doc(hidden)]
+pub use self::lock::{LockCall, ScenarioLock};
 pub use self::script::{
     Answer, ClientScript, RequestCase, Sent, ServiceScript, Tried, append_of, get_of, put_of, swap_of,
 };

@@ -19,6 +19,7 @@ use crate::decoder::RaftFact;
 use crate::entry_id::entry_id;
 use crate::message::{RaftReply, RaftRequest};
 use crate::ranges::Ranges;
+use crate::saved_voters::record_voters;
 
 /// Checks every event of one cluster.
 pub struct Monitor {
@@ -107,6 +108,10 @@ impl Monitor {
             has_model: false,
         };
         let costs = RefCell::new(Costs::new(world.clone(), nodes, scope, initial.is_none()));
+        let before = Rc::new(Observers::default());
+        if let Some(initial) = initial {
+            record_voters(context, initial, &before);
+        }
         Rc::new(Monitor {
             context: context.clone(),
             initial,
@@ -117,7 +122,7 @@ impl Monitor {
             checks_costs: Cell::new(true),
             started: Cell::default(),
             ranges: Ranges::of_cluster(context),
-            before: Rc::default(),
+            before,
             after: Observers::default(),
         })
     }

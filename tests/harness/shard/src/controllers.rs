@@ -89,7 +89,7 @@ impl ShardCluster {
         if self.listed().is_some_and(|config| BTreeSet::from(config.owners) == among) {
             self.call_log.context.probe("change to the same groups");
         }
-        self.begin(controller.node, &what, rule::CONTROLLER_RETURNS, move || {
+        self.begin_on_controller(controller, &what, move || {
             let config = call_log.context.call("change", || code.change(&among));
             let fail = |violation: Violation| {
                 call_log.context.reject_call(violation.rule, node, "change");
@@ -113,9 +113,27 @@ impl ShardCluster {
         let call = format!("{} finish()", self.call_log.name(controller.node));
         let (code, node, call_log) = (controller.code.clone(), controller.node, self.call_log.clone());
         let number = self.listed().map_or(0, |config| config.number);
-        self.begin(controller.node, "finish()", rule::CONTROLLER_RETURNS, move || {
+        self.begin_on_controller(controller, "finish()", move || {
             call_log.context.call("finish", || code.finish());
             check_done(&call_log, (node, "finish"), &call, number);
+        })
+    }
+
+    /// Starts a controller's call, and records it for the page.
+    fn begin_on_controller<T: 'static>(
+        &self,
+        controller: &Controller,
+        what: &str,
+        call: impl FnOnce() -> T + 'static,
+    ) -> Job<T> {
+        let context = self.call_log.context.clone();
+        let node = controller.node.0 as usize;
+        let text = what.to_owned();
+        self.begin(controller.node, what, rule::CONTROLLER_RETURNS, move || {
+            let number = context.trace().lock().controller_called(context.world().now(), node, text);
+            let result = call();
+            context.trace().lock().controller_returned(context.world().now(), number);
+            result
         })
     }
 

@@ -200,6 +200,7 @@ impl ShardCluster {
             if scenario.is_some() { monitor.for_safety() } else { monitor }
         };
         let monitors: Vec<Rc<Monitor>> = setup.nodes().filter(|_| !setup.is_played).map(monitor).collect();
+        let is_scenario = scenario.is_some();
         let step_stalls = Rc::new(StepStalls::new(&world));
         let lines_in_flight = Rc::new(LinesInFlight::default());
         context.decode_requests(decoder::decode);
@@ -232,7 +233,11 @@ impl ShardCluster {
             leaderless: BTreeSet::new(),
             fake_leaders: BTreeMap::new(),
             limits_vary: false,
-            kit: world.add_node(if call_log.transactions.is_some() { TEST_NODE } else { CONFIG_NODE }),
+            kit: world.add_node(if call_log.transactions.is_some() && !is_scenario {
+                TEST_NODE
+            } else {
+                CONFIG_NODE
+            }),
             fakes,
             call_log,
             step_stalls,

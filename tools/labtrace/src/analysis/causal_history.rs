@@ -91,7 +91,7 @@ fn is_awaited(trace: &Trace, index: usize) -> bool {
     let awaited = trace.involved();
     let event = &trace.events[trace.send_event(index)];
     let ends = [event.node, event.message().map_or(event.node, |message| message.to)];
-    !trace.is_reconfigurable
+    trace.voters.is_empty()
         || awaited.len() < 2
         || ends.iter().all(|node| *node == 0 || awaited.contains(node))
 }

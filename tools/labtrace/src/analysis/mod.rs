@@ -54,6 +54,7 @@ pub use self::question::{FailurePoint, Input, LockParty, Question, Symptom, Witn
 use self::ranking::Ranking;
 use self::reads::Reads;
 pub use self::selection::{Selection, select};
+pub(crate) use self::service::shard_states::{Doubt, Lock, ShardStates};
 pub use self::stack::describe_call;
 pub use self::threads::describe_idle;
 pub use self::wake_ups::{note_lost_wake_up, wake_ups_to_try};

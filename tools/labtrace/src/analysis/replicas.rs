@@ -63,6 +63,16 @@ pub(super) struct Replicas<'a> {
 
 impl<'a> Replicas<'a> {
     pub(super) fn of(trace: &'a Trace) -> Replicas<'a> {
+        let mut replicas = Replicas::with_inputs(trace);
+        for node in 1..=trace.servers {
+            replicas.assign_updates(node);
+        }
+        replicas.classify_fields();
+        replicas
+    }
+
+    /// Only the deliveries and their replies, without what they have changed.
+    pub(super) fn with_inputs(trace: &'a Trace) -> Replicas<'a> {
         let mut replicas = Replicas {
             trace,
             proposals: trace.proposals(),
@@ -74,8 +84,6 @@ impl<'a> Replicas<'a> {
         };
         replicas.find_replies();
         replicas.find_deliveries();
-        (1..=trace.servers).for_each(|node| replicas.assign_updates(node));
-        replicas.classify_fields();
         replicas
     }
 

@@ -40,6 +40,15 @@ impl Facts {
         let pauses = trace.pauses.iter().map(|&(at, node, begins)| (micros(at), node, begins)).collect();
         let mut facts = Facts { pauses, ..Facts::default() };
         let (mut entries, mut applied) = (BTreeMap::new(), BTreeMap::new());
+        let arrivals = trace.proposals().by_command;
+        // A swap contains two values, of which the longer may be the old one.
+        let label = |command: &[u8]| {
+            let request = arrivals.get(command).and_then(|&arrival| trace.request_id(arrival));
+            match request.and_then(|id| trace.request(id).action.written()) {
+                Some(value) => value.chars().take(LABEL_MAX).collect(),
+                None => text_in(command),
+            }
+        };
         for (place, event) in trace.events.iter().enumerate() {
             let mut see = |index, term, command: &[u8]| {
                 // Each group has its own log.
@@ -81,7 +90,7 @@ impl Facts {
 }
 
 /// The start of a command, or of the longest text in a binary one.
-fn label(command: &[u8]) -> String {
+fn text_in(command: &[u8]) -> String {
     let start = String::from_utf8_lossy(&command[..command.len().min(SEARCHED)]);
     let texts = start.split(|letter: char| letter.is_control() || letter == char::REPLACEMENT_CHARACTER);
     let longest =

@@ -41,7 +41,8 @@
 //! Only a run with groups has `groups`, `stays`, `shard_story` and `protocol`. In such a run, votes and partition bits (`what` 7)
 //! identify servers by their index within the group.
 //!
-//! The optional `scripted` lists the nodes of the servers that the test plays itself.
+//! The optional `scripted` lists the nodes of the servers that the test plays itself. For the optional `voters` and `locks`, see
+//! `roles.rs`.
 //!
 //! `variables.rs` describes the optional `sources` and `variables`, `execution.rs` the optional `execution`, and `steps.rs`
 //! the optional `steps`. The optional `report` has the sections from which `verdict.report` was rendered; see `report/mod.rs`.
@@ -77,10 +78,11 @@ use self::protocol::Protocol;
 pub use self::shard_timeline::ShardTimeline;
 use self::string_table::StringTable;
 use self::variables::{Sources, Variables};
-use crate::analysis::Position;
+use crate::analysis::{Position, ShardStates};
 use crate::execution::{Function, function_at};
 use crate::groups::Group;
 use crate::report::Report;
+use crate::roles::{LockEvent, SavedVoters};
 use crate::row::Row;
 use crate::shards::ShardOwnership;
 use crate::trace::{Linearization, Trace};
@@ -123,6 +125,12 @@ pub struct TraceFile {
     /// The servers that the test plays itself.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     scripted: Vec<usize>,
+    /// Each server's voters, whenever they change; empty if the membership is fixed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub voters: Vec<SavedVoters>,
+    /// What the clients of a lock have done.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub locks: Vec<LockEvent>,
     texts: Vec<String>,
     events: Columns,
     changes: Changes,
@@ -256,7 +264,11 @@ impl TraceFile {
         let mut paths = Paths::new();
         let (sources, variables) = variables::of(trace, exact, &mut paths);
         let operations = operations::of(trace);
-        let stays = ShardOwnership::all(&trace.shards);
+        let states = trace.has_groups().then(|| ShardStates::of(trace));
+        let mut steps = trace.shards.clone();
+        steps.extend(states.iter().flat_map(|states| &states.steps));
+        steps.sort_by_key(|step| step.at);
+        let stays = ShardOwnership::all(&steps);
         let shard_story =
             verdict.as_ref().and_then(|verdict| ShardTimeline::of(trace, verdict, &operations, &stays));
         TraceFile {
@@ -271,8 +283,10 @@ impl TraceFile {
             groups: trace.groups().collect(),
             stays,
             shard_story,
-            protocol: Protocol::of(trace),
+            protocol: states.map(|states| Protocol::of(trace, states)),
             scripted: scripted_servers(trace),
+            voters: trace.voters.clone(),
+            locks: trace.locks.clone(),
             texts: texts.into_list(),
             events,
             changes,
@@ -405,6 +419,8 @@ impl TraceFile {
             })
             && self.diagnosis.iter().flat_map(|diagnosis| &diagnosis.nodes).all(|&node| node < nodes)
             && self.protocol.iter().all(|protocol| protocol.is_whole(events, nodes))
+            && self.voters.iter().all(|saved| saved.node < nodes)
+            && self.locks.iter().all(|event| event.node.max(event.resource) < nodes)
             && self.are_groups_whole()
     }
 
@@ -443,12 +459,13 @@ fn without_unknown_sections(text: &str) -> serde_json::Result<TraceFile> {
     }
     let mut file: serde_json::Map<String, Value> = serde_json::from_str(text)?;
     // The steps refer to the variables and to the execution.
-    let unknown: [(bool, &[&str]); 6] = [
+    let unknown: [(bool, &[&str]); 7] = [
         (is_unknown::<Variables>(file.get("variables")), &["variables", "steps"]),
         (is_unknown::<Execution>(file.get("execution")), &["execution", "steps"]),
         (is_unknown::<steps::Steps>(file.get("steps")), &["steps"]),
         (is_unknown::<Diagnosis>(file.get("diagnosis")), &["diagnosis"]),
         (is_unknown::<Protocol>(file.get("protocol")), &["protocol"]),
+        (is_unknown::<Vec<LockEvent>>(file.get("locks")), &["locks"]),
         (is_unknown::<Report>(file.get("report")), &["report"]),
     ];
     file.retain(|name, _| !unknown.iter().any(|(is, names)| *is && names.contains(&name.as_str())));

@@ -3,6 +3,7 @@
 mod index;
 
 use std::collections::BTreeMap;
+use std::fmt::{self, Display, Formatter};
 use std::time::Duration;
 
 use crate::event::Bytes;
@@ -38,6 +39,15 @@ pub enum Action {
 pub struct Attempt {
     pub client: u64,
     pub number: u64,
+}
+
+/// Prints it as `labshard` does, such as `2f6e../1`.
+impl Display for Attempt {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let digits = format!("{:x}", self.client);
+        let client = if digits.len() > 6 { format!("{}..", &digits[..4]) } else { digits };
+        write!(f, "{client}/{}", self.number)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -17,6 +17,7 @@ use harness_core::{Context, Violation};
 use labkv::Token;
 use labrpc::NodeId;
 use labtrace::analysis::{LockParty, Witness};
+use labtrace::{LockEvent, LockStep, micros};
 use parking_lot::Mutex;
 
 use super::takeover::Takeover;
@@ -156,6 +157,19 @@ impl LockHistory {
     pub(super) fn remark(&self, node: NodeId, what: impl Into<String>) {
         self.entries.lock().nodes.insert(node);
         self.context.world().note_fact(node, || Remark(what.into()));
+    }
+
+    /// Records a step of a client for the page, which shows the holders.
+    pub(super) fn record(&self, program: usize, resource: NodeId, step: LockStep, token: Option<Token>) {
+        if self.context.world().is_recording() {
+            self.context.trace().lock().lock_event(LockEvent {
+                at_us: micros(self.context.world().now()),
+                node: self.node_of(program).0 as usize,
+                resource: resource.0 as usize,
+                step,
+                token: token.map(|token| token.0.to_string()),
+            });
+        }
     }
 
     /// Fails the run. Its report shows the clients' most recent actions.

@@ -12,6 +12,7 @@ mod nonblocking;
 mod program;
 mod races;
 mod resource;
+mod scenarios;
 mod settings;
 mod takeover;
 mod workload;
@@ -31,6 +32,7 @@ use self::program::Trigger;
 pub use self::program::{Doing, Program};
 pub use self::resource::Refused;
 use self::resource::start_resource;
+pub use self::scenarios::{LockCall, ScenarioLock};
 pub use self::settings::LEASE;
 use self::settings::Settings;
 pub use self::workload::Turn;
@@ -90,13 +92,17 @@ impl Programs<'_> {
     }
 
     /// Starts `count` clients of the main lock, and `others` of the second.
-    fn start(
+    fn start(kv: &mut KvCluster, counts: [usize; 2], settings: Settings, is_guarded: bool) -> Programs<'_> {
+        kv.servers.check_settled();
+        Programs::start_at_once(kv, counts, settings, is_guarded)
+    }
+
+    fn start_at_once(
         kv: &mut KvCluster,
         [count, others]: [usize; 2],
         settings: Settings,
         is_guarded: bool,
     ) -> Programs<'_> {
-        kv.servers.check_settled();
         let clients = kv.new_clients(count + others);
         let (context, world) = (kv.servers.context().clone(), kv.servers.world().clone());
         let start_lock = |name, resource| {
@@ -124,6 +130,7 @@ impl Programs<'_> {
                 servers: kv.servers.len(),
                 trigger: trigger.clone(),
                 first_call_as_holder: Rc::default(),
+                was_held: Rc::default(),
                 lock: Rc::default(),
             }
         };

@@ -9,7 +9,8 @@ use harness_core::{Context, Task, node_of, rule};
 use kv_adapter::{ClientHandle, LockHandle};
 use labkv::{SwapArgs, Token};
 use labrpc::channel::Sender;
-use labrpc::{Handlers, NodeId, Peer, Request, World, thread};
+use labrpc::{Handlers, InFlight, NodeId, Peer, Request, World, thread};
+use labtrace::LockStep;
 
 use super::history::{Activity, LockHistory};
 use super::nonblocking::NonBlockingCalls;
@@ -48,6 +49,8 @@ pub struct Program {
     pub(super) trigger: Trigger,
     /// The ID of the first RPC after its last `acquire` returned.
     pub(super) first_call_as_holder: Rc<Cell<u64>>,
+    /// The last result of `is_held` since `acquire` returned, so that the trace has only changes.
+    pub(super) was_held: Rc<Cell<Option<bool>>>,
     /// The student's lock; `None` until the client first uses it.
     pub(super) lock: Rc<RefCell<Option<LockHandle>>>,
 }
@@ -103,12 +106,15 @@ impl Program {
     /// Acquires the lock.
     pub fn acquire(&self) -> Token {
         self.note("requests the lock");
+        self.record(LockStep::Waits, None);
         let before = self.history.acquires(self.number);
         self.context.probe_operation("acquire");
         self.announce(Activity::Acquiring);
         let lock = self.lock();
         let token = self.context.call("acquire", || lock.acquire());
         self.note(format!("acquires the lock with token {}", token.0));
+        self.record(LockStep::Acquired, Some(token));
+        self.was_held.set(None);
         self.history.acquired(self.number, before, token, self.name, &self.calls);
         self.first_call_as_holder.set(self.world.calls_made() + 1);
         self.announce(Activity::Holding);
@@ -122,6 +128,7 @@ impl Program {
     pub fn release(&self) {
         self.history.releases(self.number);
         self.note("calls `release`");
+        self.record(LockStep::Releases, None);
         self.context.probe_operation("release");
         if self.context.is_probing() {
             self.probe_renewal();
@@ -129,6 +136,7 @@ impl Program {
         self.announce(Activity::Releasing);
         let lock = self.lock();
         self.context.call("release", || lock.release());
+        self.record(LockStep::Released, None);
         self.history.released(self.number);
         if self.history.is_observed() {
             self.is_held();
@@ -156,6 +164,9 @@ impl Program {
         let before = self.history.before(self.number);
         let call = || self.context.call("is_held", || lock.is_held());
         let is_held = self.nonblocking.time("is_held", rule::IS_HELD_RETURNS, call);
+        if self.was_held.replace(Some(is_held)) != Some(is_held) {
+            self.record(if is_held { LockStep::IsHeld } else { LockStep::IsNotHeld }, None);
+        }
         self.history.is_held_returned(self.number, before, is_held);
         is_held
     }
@@ -217,6 +228,10 @@ impl Program {
         self.world.note_of(self.node, what.as_ref());
     }
 
+    fn record(&self, step: LockStep, token: Option<Token>) {
+        self.history.record(self.number, self.resource, step, token);
+    }
+
     pub(super) fn remark(&self, what: impl Into<String>) {
         self.history.remark(self.node, what);
     }
@@ -235,7 +250,11 @@ impl Program {
     }
 
     pub(super) fn crash(&self) {
-        self.world.crash(self.node);
+        self.crash_with(InFlight::Lost);
+    }
+
+    pub(super) fn crash_with(&self, in_flight: InFlight) {
+        self.world.crash_with(self.node, in_flight);
         self.lock.take();
         self.nonblocking.clear();
         self.history.set_unreachable(self.number, true);

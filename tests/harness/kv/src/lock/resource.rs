@@ -12,6 +12,7 @@ use kv_adapter::GuardHandle;
 use labkv::Token;
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Handlers, NodeId, Request, World};
+use labtrace::LockStep;
 use serde::{Deserialize, Serialize};
 
 use super::history::LockHistory;
@@ -79,6 +80,8 @@ impl Resource {
         let token = Token(token);
         let is_admitted =
             self.guard.as_mut().is_none_or(|guard| history.context.call("admits", || guard.admits(token)));
+        let step = if is_admitted { LockStep::Accepted } else { LockStep::Rejected };
+        history.record(program, self.node, step, Some(token));
         // No client sees the fate of a request that the network has duplicated.
         if !is_admitted || self.highest.is_some_and(|(_, highest)| token < highest) {
             let verb = if is_admitted { "accepts" } else { "rejects" };
@@ -115,8 +118,8 @@ impl Resource {
 
     /// Checks that the writer read the current value and has the highest token.
     fn check_write(&self, program: usize, token: Token, number: u64, history: &LockHistory) {
-        // The network can deliver a message twice.
-        if self.last_writer == Some((program, token)) && number == self.number {
+        // The network can deliver a message twice, even after the same holder's next write.
+        if self.last_writer == Some((program, token)) && number <= self.number {
             return;
         }
         let lost = match self.last_writer {

@@ -61,7 +61,8 @@ impl Cluster {
     }
 
     /// The result of a server's `configuration`; `None` if it is down, or if the membership is fixed.
-    pub(super) fn configuration_of(&self, server: ServerId) -> Option<Configuration> {
+    #[doc(hidden)]
+    pub fn configuration_of(&self, server: ServerId) -> Option<Configuration> {
         self.monitor.initial()?;
         self.members[server]
             .server

@@ -44,6 +44,25 @@ pub(super) struct Link<'a> {
     pub(super) contradiction: Option<Contradiction>,
 }
 
+/// What the trace shows of a request that a state machine applies.
+#[derive(Clone, Copy)]
+pub(super) struct Application<'a> {
+    pub(super) event: usize,
+    pub(super) reply: Option<&'a Reply>,
+    /// True if any copy of a Prepare has got the vote Yes.
+    pub(super) is_ever_accepted: bool,
+}
+
+impl<'a> Application<'a> {
+    pub(super) fn of(replicas: &Replicas<'a>, delivery: &Delivery<'_>) -> Application<'a> {
+        Application {
+            event: delivery.event,
+            reply: replicas.reply_for(delivery),
+            is_ever_accepted: replicas.is_ever_accepted(delivery),
+        }
+    }
+}
+
 #[derive(Default)]
 pub(super) struct Lineage<'a> {
     /// Oldest first.
@@ -98,7 +117,7 @@ impl<'a> Lineage<'a> {
             lineage.has_gap |= delivery.input == Input::Entry(None);
             let (effect, mut source) = match (delivery.input, replicas.request_of(delivery)) {
                 (_, Some(request)) if request.shard == subject.shard => {
-                    (lineage.apply(replicas, delivery, request, subject), None)
+                    (lineage.apply(Application::of(replicas, delivery), request, subject), None)
                 }
                 (Input::Entry(_), _) => (Effect::Unrelated, None),
                 _ => (Effect::Restore, Some(log[position - 1])),
@@ -149,14 +168,8 @@ impl<'a> Lineage<'a> {
         Some(freeze)
     }
 
-    fn apply(
-        &mut self,
-        replicas: &Replicas<'a>,
-        delivery: &Delivery<'_>,
-        request: &'a Request,
-        subject: &Request,
-    ) -> Effect {
-        let reply = replicas.reply_for(delivery);
+    pub(super) fn apply(&mut self, seen: Application<'_>, request: &'a Request, subject: &Request) -> Effect {
+        let Application { event, reply, .. } = seen;
         let (is_new, status) = (self.is_new(request), self.status);
         (self.configuration, self.status) = match request.action {
             Action::Install(number, _) if is_new => (number, Status::Served),
@@ -165,18 +178,18 @@ impl<'a> Lineage<'a> {
             Action::Install(..) | Action::Freeze(_) | Action::Delete(_) => return Effect::StaleStep,
             Action::Get | Action::LockHolder => {
                 if status == Status::Served {
-                    self.passes_locks(request, reply, delivery.event, subject);
+                    self.passes_locks(request, reply, event, subject);
                 }
                 return Effect::Unrelated;
             }
             _ if status != Status::Served => return Effect::Rejected,
             Action::Prepare { .. } | Action::Decide(..) | Action::Resolve(..) => {
-                self.take_part(replicas, delivery, &request.action, subject);
+                self.take_part(seen, &request.action, subject);
                 return Effect::Transaction;
             }
             _ if self.value.is_none() => return Effect::Unrelated,
             _ if !is_new => return Effect::Duplicate,
-            _ if !self.passes_locks(request, reply, delivery.event, subject) => return Effect::Unrelated,
+            _ if !self.passes_locks(request, reply, event, subject) => return Effect::Unrelated,
             _ => {
                 self.sessions.extend(request.session);
                 if request.key == subject.key {
@@ -235,15 +248,8 @@ impl<'a> Lineage<'a> {
     }
 
     /// Applies a step of two-phase commit to a shard that is served.
-    fn take_part(
-        &mut self,
-        replicas: &Replicas<'a>,
-        delivery: &Delivery<'_>,
-        action: &'a Action,
-        subject: &Request,
-    ) {
-        let reply = replicas.reply_for(delivery);
-        let event = delivery.event;
+    fn take_part(&mut self, seen: Application<'_>, action: &'a Action, subject: &Request) {
+        let Application { event, reply, is_ever_accepted } = seen;
         match action {
             // Its duplicates follow a design of the student's own.
             Action::Prepare { one_phase: true, .. } => self.value = None,
@@ -258,7 +264,7 @@ impl<'a> Lineage<'a> {
                     None => {
                         staleness.is_none()
                             && operations.iter().all(is_free)
-                            && (!has_condition || replicas.is_ever_accepted(delivery))
+                            && (!has_condition || is_ever_accepted)
                     }
                 };
                 if let Some(Reply::Locked(holder)) = reply {

@@ -12,6 +12,7 @@ mod life;
 mod lineage;
 mod origin;
 mod participant;
+pub(crate) mod shard_states;
 mod stuck;
 mod transactions;
 

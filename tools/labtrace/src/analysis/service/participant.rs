@@ -30,7 +30,7 @@ struct Prepared<'a> {
     resolve: Option<usize>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Participant<'a> {
     in_doubt: BTreeMap<Attempt, Prepared<'a>>,
     /// The attempts that hold no locks, although the shard has voted on them.
@@ -53,6 +53,11 @@ impl<'a> Participant<'a> {
 
     pub(super) fn has_locks(&self) -> bool {
         !self.in_doubt.is_empty()
+    }
+
+    /// The attempts that hold locks, with their operations.
+    pub(super) fn holders(&self) -> impl Iterator<Item = (Attempt, &'a Operations)> {
+        self.in_doubt.iter().map(|(attempt, prepared)| (*attempt, prepared.operations))
     }
 
     /// A primary shard knows this decision, and may act on it before its Resolve.
