@@ -62,8 +62,8 @@ fn random_step(random: &mut Stream, scenario: &Scenario, so_far: &Execution) -> 
         Action::Hold(message) | Action::Duplicate(message) => Some(message.clone()),
         _ => None,
     });
-    let other = Target::Server(random.below(scenario.servers as u64) as usize);
-    let one = Target::Server(random.below(scenario.servers as u64) as usize);
+    let other = Target::Server(random.below(scenario.settings.servers as u64) as usize);
+    let one = Target::Server(random.below(scenario.settings.servers as u64) as usize);
     let one = if one == other || random.chance(0.3) { Target::Leader } else { one };
     let action = match (random.below(26), message, held) {
         (0, ..) => Action::Crash(one),
@@ -84,7 +84,7 @@ fn random_step(random: &mut Stream, scenario: &Scenario, so_far: &Execution) -> 
         (22, ..) => Action::ReleaseTimers(None),
         _ => Action::Submit(Target::Leader, "x".repeat(random.below(5) as usize)),
     };
-    let action = if scenario.clients > 0 { with_clients(random, scenario, action) } else { action };
+    let action = if scenario.settings.clients > 0 { with_clients(random, scenario, action) } else { action };
     let mut step = Step::new(at.unwrap_or(last + gap), action);
     step.trigger = match (random.below(12), &step.action) {
         (0 | 1, _) => Some(Trigger::Server(one, Point::AfterSave)),
@@ -98,7 +98,7 @@ fn random_step(random: &mut Stream, scenario: &Scenario, so_far: &Execution) -> 
 
 /// Turns commands into operations, and moves some partitions to a client's link.
 fn with_clients(random: &mut Stream, scenario: &Scenario, action: Action) -> Action {
-    let client = random.below(scenario.clients as u64) as usize;
+    let client = random.below(scenario.settings.clients as u64) as usize;
     match (action, random.below(3) as usize) {
         (Action::Submit(_, value), kind) => {
             let operations = [Operation::Get, Operation::Put(value.clone()), Operation::Append(value)];
@@ -120,13 +120,15 @@ fn grow(
     let servers = [3, 5, 3, 5, 1, 2, 4, 7][seed as usize % 8];
     let mut scenario = parse(&format!("seed {seed}\nservers {servers}\nlatency {}ms", random.range(1..51)));
     match (seed % 5, seed as usize % 3) {
-        (0, size) => (scenario.clients, scenario.limit) = (size + 1, (size > 0).then_some(50 * size)),
-        (_, size) => scenario.snapshots = size,
+        (0, size) => {
+            (scenario.settings.clients, scenario.settings.limit) = (size + 1, (size > 0).then_some(50 * size))
+        }
+        (_, size) => scenario.settings.snapshots = size,
     }
     let mut before = run(&scenario, record);
     for _ in 0..25 {
         let step = random_step(&mut random, &scenario, &before);
-        scenario.duration = step.at + 1_500 * MS;
+        scenario.settings.duration = step.at + 1_500 * MS;
         scenario.steps.push(step.clone());
         let after = run(&scenario, record);
         check(&step, &before, &after);
@@ -144,7 +146,7 @@ fn random_scenarios_pass_and_replay_from_their_text_and_then_make_progress() {
         assert_eq!((replayed.hash, &replayed.outcomes), (execution.hash, &execution.outcomes), "{scenario}");
         let steps = scenario.steps.iter().zip(&execution.outcomes);
         fired.extend(steps.filter(|(_, outcome)| outcome.fired.is_ok()).map(|(step, _)| step.action.verb()));
-        scenario.steps.push(Step::new(scenario.duration - 1_000 * MS, Action::Finish));
+        scenario.steps.push(Step::new(scenario.settings.duration - 1_000 * MS, Action::Finish));
         run(&scenario, Recording::Off);
     }
     assert_eq!(fired.len(), 18, "only these actions fired: {fired:?}");
@@ -176,6 +178,9 @@ fn a_message_in_flight_can_be_dropped_held_duplicated_and_delivered() {
     assert_eq!(fate(&[(3, "deliver")]), [(Kind::Received, 3)]);
     assert_eq!(fate(&[(3, "duplicate"), (900, "deliver")]), [(Kind::Received, 10), (Kind::Received, 900)]);
     assert_eq!(fate(&[(3, "drop")]), [(Kind::Lost, 3), (Kind::Unanswered, 503)]);
+    let late_copy = fate(&[(3, "duplicate"), (4, "drop original"), (900, "deliver copy")]);
+    assert_eq!(late_copy, [(Kind::Lost, 4), (Kind::Received, 900)]);
+    assert_eq!(fate(&[(3, "duplicate"), (4, "drop copy")]), [(Kind::Lost, 4), (Kind::Received, 10)]);
     assert_eq!(fate(&[(3, "hold"), (4, "hold"), (900, "deliver")]), [(Kind::Held, 3), (Kind::Received, 900)]);
     assert_eq!(
         fate(&[(3, "hold"), (50, "drop")]),
@@ -243,7 +248,7 @@ fn held_timers_keep_their_remaining_time_and_stay_held_after_a_restart() {
 fn figure_8_has_the_same_leaders_on_every_seed() {
     let mut scenario: Scenario = include_str!("../handouts/scenarios/figure-8.scenario").parse().unwrap();
     for seed in 1..=20 {
-        scenario.seed = seed;
+        scenario.settings.seed = seed;
         let execution = run(&scenario, Recording::Off);
         assert_eq!(reasons(&execution).concat(), "");
         let entries = execution.outcomes.iter().filter_map(|outcome| outcome.accepted);
@@ -319,18 +324,6 @@ fn an_append_whose_reply_is_lost_is_retried_and_executed_once() {
 }
 
 #[test]
-fn another_client_commits_the_attempt_of_a_coordinator_that_died_after_its_decision() {
-    let mut scenario: Scenario =
-        include_str!("../handouts/scenarios/coordinator-dies.scenario").parse().unwrap();
-    for seed in 1..=5 {
-        scenario.seed = seed;
-        let execution = run(&scenario, Recording::Details);
-        assert_eq!(reasons(&execution).concat(), "");
-        assert!(results(&execution).iter().any(|text| text.ends_with(r#"-> ["x 0 1 y", "x 0 2 y"]"#)));
-    }
-}
-
-#[test]
 fn a_sharded_store_takes_the_faults_of_a_cluster_and_skips_impossible_ones() {
     let (lines, expected): (Vec<&str>, Vec<&str>) = [
         ("stage 4f\ngroups 3\nlimit 100\nat 0s change K0 X Z", ""),
@@ -359,6 +352,106 @@ fn a_sharded_store_takes_the_faults_of_a_cluster_and_skips_impossible_ones() {
             "{reason}: {expected}"
         );
     }
+}
+
+#[test]
+fn the_optional_stages_skip_the_calls_that_their_contracts_forbid() {
+    let changes =
+        "stage 2f\nat 0s timeout S0\nat 1s add S1\nat 1s remove S4\nat 1s remove S0\nat 1s add S3 via S1";
+    assert_eq!(
+        reasons(&record(changes))[1..],
+        [
+            "S1 is already a voter",
+            "S4 is not a voter",
+            "S0 returned RemovesLeader; ask another leader",
+            "S1 is not the leader"
+        ]
+    );
+    let lock = "stage 3e\nat 0s write C0\nat 0s release C0\nat 0s acquire C0\nat 0s acquire C0";
+    let not_acquired = "C0 has not called `acquire`";
+    assert_eq!(
+        reasons(&record(lock)),
+        [not_acquired, not_acquired, "", "C0 has not called `release` since its last `acquire`"]
+    );
+}
+
+#[test]
+fn a_mismatch_may_show_its_transactions_own_append() {
+    for operations in
+        [r#"append "k7" expect "k7" """#, r#"expect "k7" "x 0 1 y" append "k7" append "k7" expect "k7" """#]
+    {
+        let body = format!("stage 4d\nat 0s append C0 \"k7\"\nat 0s transact C0 {operations}\nat 1s finish");
+        let results = results(&record(&body));
+        assert!(results[1].contains("Mismatch") && results[1].contains("x 0 1 yx 0 2 y"), "{results:?}");
+    }
+}
+
+#[test]
+fn a_client_of_the_sharded_store_may_write_one_value_twice() {
+    let body = "stage 4b\nat 0s append C0 \"k\" \"a\"\nat 0s append C0 \"k\" \"a\"\nat 0s get C0 \"k\"";
+    assert!(results(&record(body))[2].ends_with(r#"-> "aa""#));
+}
+
+#[test]
+fn lasting_cuts_need_a_connected_majority_which_keeps_its_leader_unless_others_reach_it() {
+    assert_eq!(
+        reasons(&record("at 1s isolate leader\nat 1s crash S1\nat 2s finish with cuts")),
+        ["", "", ""]
+    );
+    let apart = "at 1s isolate S0\nat 1s isolate S1\nat 2s finish with cuts";
+    assert_eq!(reasons(&record(apart))[2], "no majority has all of its links");
+
+    let scenario = include_str!("../handouts/scenarios/partial-partition.scenario").parse().unwrap();
+    let failure = Runner::new("test", &scenario, *SUPPORT, Recording::Off).run().failure.unwrap();
+    assert_eq!(failure.class, "liveness");
+    for part in
+        ["{S0, S1, S2} are connected", "highest term went from", "Of 60 commands", "Plain Raft can fail"]
+    {
+        assert!(failure.report.contains(part), "{}", failure.report);
+    }
+}
+
+/// The `protocol` section and the `stays` of a scenario's trace.
+fn shard_states(body: &str) -> (Value, Value) {
+    let trace = serde_json::to_value(record(body).trace).unwrap();
+    (trace["protocol"].clone(), trace["stays"].clone())
+}
+
+#[test]
+fn a_step_that_was_applied_shows_although_no_reply_was_sent() {
+    // The leader crashes once it has sent the entry, and its successor commits that with the next one.
+    let lost = |caller: &str, message: &str, group: char| {
+        let sent = format!("at 0s after {caller} sends {message}");
+        format!("{sent} hold it\n{sent} crash {caller}\nat 0.5s deliver held\nat 0.515s crash {group}.leader")
+    };
+    let change = "stage 4c\nshards YYYYYYYX\nat 0s change K0 Y";
+    let (_, stays) =
+        shard_states(&format!("{change}\n{}\nat 1.5s get C1 \"k0\"", lost("K0", "Install", 'Y')));
+    let stay = stays.as_array().unwrap().last().unwrap();
+    assert!(stay["shard"] == 7 && stay["group"] == "Y" && stay["installed_us"].is_u64(), "{stay}");
+
+    let transact = "stage 4e\nat 0s transact C0 append \"k0\" append \"k7\"";
+    let (protocol, _) =
+        shard_states(&format!("{transact}\n{}\nat 1.5s get C1 \"k1\"", lost("C0", "Decide", 'X')));
+    assert_eq!(protocol["attempts"][0]["decision"][1], true, "{protocol}");
+
+    let (protocol, _) = shard_states(&format!(
+        "{transact}\n{}\nat 1.5s get C1 \"k6\"",
+        lost("C0", "Resolve for shard 7", 'Y')
+    ));
+    let lock = &protocol["attempts"][0]["locks"][1];
+    assert!(lock["shard"] == 7 && lock["to"].is_u64(), "{protocol}");
+}
+
+#[test]
+fn a_vote_that_nobody_saw_on_a_condition_leaves_the_locks_unknown() {
+    let sent = "at 0s after C0 sends Prepare";
+    let (protocol, _) = shard_states(&format!(
+        "stage 4e\nat 0s transact C0 expect \"k7\" \"\" append \"k7\" append \"k6\"\n{sent} for shard 7 hold it\n\
+         {sent} for shard 7 crash C0\nat 0.5s deliver held\nat 0.515s crash Y.leader\nat 1.5s get C1 \"k5\""
+    ));
+    let doubt = &protocol["doubts"][0];
+    assert!(doubt["shard"] == 7 && doubt["is_about_locks"] == true && doubt["to"].is_null(), "{protocol}");
 }
 
 #[test]
@@ -399,7 +492,9 @@ fn program(arguments: &[&str], input: &[u8]) -> Output {
 #[test]
 fn the_books_scenarios_pass_without_skips_and_with_one_hash_in_both_modes() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../handouts/scenarios");
-    for file in labgrading::sources_under(&folder).unwrap() {
+    let files = labgrading::sources_under(&folder).unwrap();
+    // Plain Raft fails that one.
+    for file in files.into_iter().filter(|file| !file.ends_with("partial-partition.scenario")) {
         let json: Value =
             serde_json::from_slice(&program(&["run"], &fs::read(&file).unwrap()).stdout).unwrap();
         let checked = program(&["check", file.to_str().unwrap()], b"");

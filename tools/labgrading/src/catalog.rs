@@ -14,8 +14,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub use self::file::CatalogError;
-pub use self::lab::Lab;
-use self::lab::lab_of;
+pub use self::lab::{Lab, lab_of};
 pub use self::policy::{Credit, Faults, Policy, Precautions};
 pub use self::released::{END_OF_CORE, standard_stages};
 pub(crate) use self::stage::Requirement;

@@ -67,7 +67,7 @@ impl Builds {
     pub(crate) fn fixed(build: Build) -> Builds {
         let status = Status {
             version: 1,
-            subject: Some(Subject::Sharded),
+            subject: Some(Subject::all()),
             latest: Some(build.into()),
             ..Status::default()
         };
@@ -94,7 +94,7 @@ impl Builds {
     pub(crate) fn update(&self, kit: &Kit, subject: Option<Subject>) -> Result<(), Error> {
         let Some(task) = &self.task else { return Ok(()) };
         let mut attempted = lock(&self.attempted);
-        let subject = subject.or(attempted.as_ref().map(|last| last.0)).unwrap_or(Subject::Raft);
+        let subject = subject.or(attempted.as_ref().map(|last| last.0)).unwrap_or_default();
         let sources = sources::read(kit.root(), &[]);
         if attempted.replace((subject, sources.clone())) == *attempted {
             return Ok(());

@@ -57,12 +57,9 @@ struct Arguments {
     keep: Option<Vec<usize>>,
     #[arg(long, default_value_t = 0)]
     port: u16,
-    #[arg(long, default_value_t = 5)]
-    servers: u8,
-    #[arg(long)]
-    clients: Option<u8>,
-    #[arg(long)]
-    stage: Option<String>,
+    /// The text of a new scenario.
+    #[arg(long, default_value = "")]
+    new: String,
     #[arg(long, default_value_t = 1)]
     seed: u64,
     #[arg(long)]
@@ -112,7 +109,7 @@ fn serve(arguments: &Arguments) -> Result<(), Error> {
 }
 
 fn site(kit: Kit, arguments: &Arguments) -> Result<Site, Error> {
-    let Arguments { scenario, seed, servers, keep, options, .. } = arguments;
+    let Arguments { scenario, seed, keep, options, .. } = arguments;
     let (root, folders) =
         arguments.sources.split_first().map_or((kit.root(), &[][..]), |(root, folders)| (root, folders));
     let fixed = |product| Builds::fixed(Build { product, sources: sources::read(root, folders) });
@@ -128,12 +125,9 @@ fn site(kit: Kit, arguments: &Arguments) -> Result<Site, Error> {
         _ => ("scenario", Builds::new(Task::BuildRunner)),
     };
     let name = scenario.as_deref().and_then(Path::file_name).map(|name| name.display().to_string());
-    let clients = arguments.clients.map(|count| format!("clients {count}\n")).unwrap_or_default();
-    let system =
-        arguments.stage.as_ref().map_or(format!("servers {servers}"), |stage| format!("stage {stage}"));
     let scenario = match scenario {
         Some(file) => Scenario::File(file.clone()),
-        None => Scenario::New(format!("raftlab scenario 1\nseed {seed}\n{system}\n{clients}duration 10s\n")),
+        None => Scenario::New(arguments.new.clone()),
     };
     Ok(Site { kit, session: Session { kind, name, options: options.clone() }, scenario, builds })
 }

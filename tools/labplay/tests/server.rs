@@ -70,7 +70,7 @@ struct Response {
 
 impl Server {
     fn start(code: &str) -> Server {
-        Server::start_in(kit_with(code), &["--seed=7", "--servers=3"])
+        Server::start_in(kit_with(code), &["--new=raftlab scenario 1\nseed 7\n"])
     }
 
     fn start_in(kit: TempDir, arguments: &[&str]) -> Server {
@@ -151,7 +151,7 @@ fn the_page_is_served_on_loopback_under_a_strict_policy() {
     let moved = receive(server.send(&format!("GET /{}", server.token), "Host: localhost", ""));
     assert!(moved.status == 302 && moved.head.contains(&format!("/{}/", server.token)), "{}", moved.head);
     assert_eq!(server.get("../Cargo.toml").status, 404);
-    assert_eq!(server.get("scenario").body, "raftlab scenario 1\nseed 7\nservers 3\nduration 10s\n");
+    assert_eq!(server.get("scenario").body, "raftlab scenario 1\nseed 7\n");
 }
 
 #[test]
@@ -211,13 +211,13 @@ fn labs_3_and_4_are_built_only_for_a_scenario_that_runs_them() {
     let server = Server::start("// raft");
     let lab_3 = server.kit.path().join("labkv/src/server.rs");
     disk::write(&lab_3, "// broken").unwrap();
-    assert_eq!(server.post("run", "clients 1").0, 409);
+    assert_eq!(server.post("run", "raftlab scenario 1\nclients 1").0, 409);
     assert_eq!(server.post("run", "").1, r#"{"trace":"// raft"}"#);
     assert_eq!(server.json("build")["errors"], Value::Null);
     disk::write(&lab_3, "// kv").unwrap();
-    assert_eq!(server.post("run", "clients 1").1, r#"{"trace":"// raft// kv"}"#);
+    assert_eq!(server.post("run", "raftlab scenario 1\nclients 1").1, r#"{"trace":"// raft// kv"}"#);
     disk::write(&server.kit.path().join("labshard/src/shards.rs"), "// shard").unwrap();
-    assert_eq!(server.post("run", "stage 4b").1, r#"{"trace":"// raft// kv// shard"}"#);
+    assert_eq!(server.post("run", "raftlab scenario 1\nstage 4b").1, r#"{"trace":"// raft// kv// shard"}"#);
 }
 
 #[test]

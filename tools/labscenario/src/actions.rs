@@ -6,12 +6,12 @@ use std::rc::Rc;
 use harness_core::{SystemUnderTest, node_of};
 use harness_raft::Cluster;
 use labraft::{Command, ServerId};
-use labrpc::{InFlight, Interception, Leg, NodeId, World};
+use labrpc::{Copies, InFlight, Interception, Leg, NodeId, World};
 
 use crate::events::Events;
 use crate::nodes::{Layout, Target};
 use crate::outcome::{Outcome, Skip};
-use crate::scenario::{Action, MessageId};
+use crate::scenario::{Action, MessageId, Which};
 use crate::stalls::{Stall, Stalls};
 use crate::system::System;
 use crate::timers;
@@ -49,14 +49,18 @@ impl Injector {
                     return Err(Skip::NotLeader(name(server)));
                 }
             }
-            Action::Crash(node) | Action::Restart(node) if node >= layout.servers => {
-                self.system.act_on_caller(action);
+            Action::Crash(node) | Action::Restart(node) | Action::Pause(node) | Action::Resume(node)
+                if node >= layout.servers =>
+            {
+                self.system.perform(action)?;
             }
-            Action::Pause(node) if node >= layout.servers => self.world.pause(node_of(node)),
-            Action::Resume(node) if node >= layout.servers => self.world.resume(node_of(node)),
-            Action::Invoke(..) | Action::Transact(..) | Action::Change(..) | Action::Recover(_) => {
-                self.system.act_on_caller(action);
-            }
+            Action::Read(_)
+            | Action::Reconfigure(..)
+            | Action::Invoke(..)
+            | Action::UseLock(..)
+            | Action::Transact(..)
+            | Action::Change(..)
+            | Action::Recover(_) => self.system.perform(action)?,
             Action::Crash(server) => self.crash(server),
             Action::Restart(server) => {
                 self.crash(server);
@@ -80,10 +84,18 @@ impl Injector {
                 self.set_links(one..one + 1, self.everyone(), World::mend, &note);
             }
             Action::HealAll => self.set_links(self.everyone(), servers, World::mend, "all partitions healed"),
-            Action::Drop(ref message) => self.intercept(message, Interception::Drop, outcome)?,
-            Action::Hold(ref message) => self.intercept(message, Interception::Hold, outcome)?,
-            Action::Duplicate(ref message) => self.intercept(message, Interception::Duplicate, outcome)?,
-            Action::Deliver(ref message) => self.intercept(message, Interception::Deliver, outcome)?,
+            Action::Drop(ref message) => self.intercept(message, Interception::Drop, None, outcome)?,
+            Action::Hold(ref message) => self.intercept(message, Interception::Hold, None, outcome)?,
+            Action::Duplicate(ref message) => {
+                self.intercept(message, Interception::Duplicate, None, outcome)?
+            }
+            Action::Deliver(ref message) => self.intercept(message, Interception::Deliver, None, outcome)?,
+            Action::DropOne(which, ref message) => {
+                self.intercept(message, Interception::Drop, Some(which), outcome)?
+            }
+            Action::DeliverOne(which, ref message) => {
+                self.intercept(message, Interception::Deliver, Some(which), outcome)?
+            }
             Action::Intercept(_) => unreachable!("its trigger has named the message"),
             Action::DeliverHeld => {
                 if self.world.release(|_| true) == 0 {
@@ -108,7 +120,8 @@ impl Injector {
                 // Until it happens.
                 return Err(Skip::DidNotUnlock(name(server)));
             }
-            Action::Finish => self.end_faults(outcome),
+            Action::Finish => self.end_faults(outcome)?,
+            Action::FinishWithCuts => self.end_faults_but_cuts(outcome),
         }
         Ok(())
     }
@@ -119,9 +132,13 @@ impl Injector {
             Action::Cut(one, other) | Action::HealLink(one, other) if one == other => {
                 return Err(Skip::IsLeader(layout.target(one)));
             }
-            Action::Submit(node, _) | Action::Pause(node) | Action::Timeout(node) => (Some(node), true),
+            Action::Submit(node, _)
+            | Action::Read(node)
+            | Action::Reconfigure(node, ..)
+            | Action::Pause(node)
+            | Action::Timeout(node) => (Some(node), true),
             Action::Crash(node) | Action::Resume(node) => (Some(node), false),
-            Action::Invoke(client, ..) | Action::Transact(client, _) => {
+            Action::Invoke(client, ..) | Action::Transact(client, _) | Action::UseLock(client, _) => {
                 (layout.number(Target::Client(client)), false)
             }
             Action::Change(controller, _) | Action::Recover(controller) => {
@@ -150,20 +167,41 @@ impl Injector {
     }
 
     /// Restores the conditions of a graded test without faults, including its message delays.
-    fn end_faults(&mut self, outcome: &mut Outcome) {
+    fn end_faults(&mut self, outcome: &mut Outcome) -> Result<(), Skip> {
         let servers = 0..self.layout.servers;
-        self.events.disarm();
-        self.stalls.disarm();
-        outcome.clocks = timers::set_held(&self.world, servers.clone(), false);
+        self.disarm(outcome);
         self.set_links(self.everyone(), servers.clone(), World::mend, "all faults end");
         for group in 0..self.layout.groups() {
             self.system.cluster(group).recover();
         }
-        for caller in self.everyone().skip(servers.len()).map(node_of) {
-            if self.world.is_paused(caller) {
-                self.world.resume(caller);
+        for caller in self.everyone().skip(servers.len()) {
+            if self.world.is_paused(node_of(caller)) {
+                self.system.perform(&Action::Resume(caller))?;
             }
         }
+        Ok(())
+    }
+
+    /// Like [`Injector::end_faults`], for a single cluster without clients. The links stay as they are.
+    fn end_faults_but_cuts(&mut self, outcome: &mut Outcome) {
+        self.disarm(outcome);
+        self.world.note_network("all faults end, but the cuts stay");
+        self.world.clear_rules();
+        let mut cluster = self.system.cluster(0);
+        for server in 0..self.layout.servers {
+            if cluster.control().is_paused(server) {
+                cluster.resume(server);
+            }
+            cluster.start1(server);
+        }
+        cluster.release(|_| true);
+    }
+
+    /// Cancels the faults that are waiting, and releases all timers.
+    fn disarm(&self, outcome: &mut Outcome) {
+        self.events.disarm();
+        self.stalls.disarm();
+        outcome.clocks = timers::set_held(&self.world, 0..self.layout.servers, false);
     }
 
     /// The numbers of all nodes but the tester's.
@@ -192,10 +230,21 @@ impl Injector {
         }
     }
 
-    fn intercept(&self, message: &MessageId, how: Interception, outcome: &mut Outcome) -> Result<(), Skip> {
+    fn intercept(
+        &self,
+        message: &MessageId,
+        how: Interception,
+        only: Option<Which>,
+        outcome: &mut Outcome,
+    ) -> Result<(), Skip> {
         outcome.message = Some(message.to_string());
         let call = self.events.call_of(message).ok_or(Skip::NotSent)?;
         let leg = if message.is_reply { Leg::Reply } else { Leg::Request };
-        self.world.intercept(call, leg, how).then_some(()).ok_or(Skip::NotInFlight)
+        let copies = match only {
+            None => Copies::All,
+            Some(Which::Original) => Copies::InFlight,
+            Some(Which::Copy) => Copies::Held,
+        };
+        self.world.intercept_copies(call, leg, how, copies).then_some(()).ok_or(Skip::NotInFlight)
     }
 }

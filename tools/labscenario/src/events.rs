@@ -247,7 +247,7 @@ impl Observer for Events {
                 self.reach(message.from.node, Point::AfterSend, Some(Moment::SentAny));
             }
             What::Saved { node, .. } => {
-                if !self.layout.is_sharded {
+                if !self.layout.is_sharded() {
                     self.sites.note(event.at, Site::Saved(server_of(node)));
                 }
                 self.reach(node, Point::AfterSave, Some(Moment::AfterSave));

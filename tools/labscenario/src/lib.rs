@@ -1,12 +1,14 @@
 //! Scenarios: scripted runs of a cluster and its clients, in which nothing goes wrong except what the script says.
 //!
-//! A [`Scenario`] is parsed from text and prints as text; the book's `scenarios.md` has the format. [`Support`] says how
+//! A [`Scenario`] is parsed from text and prints as text; the book's `scenarios.md` has the format, and
+//! `labgrading::scenario` the table of stages. [`Support`] says how
 //! much of Raft the linked code implements, and a [`Runner`] executes a scenario on that code under the safety checks.
 //! [`Search`] looks for a scenario that fails. Each module uses only those in the groups before it.
 
 // The format.
 mod nodes;
 mod parse;
+mod print;
 mod scenario;
 mod sharding;
 mod validate;
@@ -14,13 +16,13 @@ mod validate;
 // The parts of a run.
 mod actions;
 mod events;
+mod lasting_cuts;
 mod outcome;
 mod protocol;
-#[cfg(feature = "shard")]
-mod sharded_system;
 mod stalls;
 mod support;
 mod system;
+mod systems;
 mod timers;
 
 mod tester;
@@ -32,9 +34,11 @@ mod search;
 pub use self::events::{ProtocolSite, Site};
 pub use self::nodes::Target;
 pub use self::outcome::{ClockReading, Outcome, Skip};
-pub use self::parse::BYTES_MAX;
 pub use self::runner::{Execution, Runner};
-pub use self::scenario::{Action, MessageId, Operation, Point, Scenario, Step, Trigger, Verb};
+pub use self::scenario::{
+    Action, LockUse, Membership, MessageId, Operation, Point, Scenario, Step, Trigger, Verb, Which,
+};
 pub use self::search::{Conclusion, Ending, Search, SearchError, serve_search};
-pub use self::sharding::{ProtocolMessage, ShardStage, Sharding};
+pub use self::sharding::ProtocolMessage;
 pub use self::support::Support;
+pub use self::systems::is_built;

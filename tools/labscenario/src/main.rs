@@ -9,13 +9,14 @@ use std::time::Duration;
 use clap::{Parser, Subcommand};
 use labgrading::Class;
 use labgrading::early_exit::{self, Shortage};
+use labgrading::scenario::BYTES_MAX;
 use labgrading::text::decode_lossily;
 use laboutput::Kind;
 use laboutput::quoted;
 use labrpc::Recording;
 use labscenario::{
-    Action, BYTES_MAX, ClockReading, Conclusion, Ending, Execution, Outcome, Runner, Scenario, Search,
-    SearchError, Skip, Step, Support, serve_search,
+    Action, ClockReading, Conclusion, Ending, Execution, Outcome, Runner, Scenario, Search, SearchError,
+    Skip, Step, Support, Which, is_built, serve_search,
 };
 use labtrace::report::{Report, source_lines};
 use labtrace::{TraceFile, Verdict, micros, seconds};
@@ -135,16 +136,11 @@ fn main() -> ExitCode {
     })
 }
 
-fn is_built(scenario: &Scenario) -> bool {
-    (scenario.clients == 0 || cfg!(feature = "kv"))
-        && (scenario.sharding.is_none() || cfg!(feature = "shard"))
-}
-
 fn run(name: &str, mark_verdict: bool) -> Result<ExitCode, String> {
     let text = read(io::stdin()).map_err(|error| format!("cannot read the scenario: {error}"))?;
     match text.parse::<Scenario>() {
         Err(error) => print_json(json!({ "error": error })),
-        Ok(scenario) if !is_built(&scenario) => {
+        Ok(scenario) if !is_built(&scenario.settings) => {
             print_json(json!({ "error": { "line": 1, "message": NOT_BUILT } }));
         }
         Ok(scenario) => {
@@ -166,7 +162,7 @@ fn check(
 ) -> Result<ExitCode, String> {
     let text = File::open(&file).and_then(read).map_err(|error| format!("cannot read {file}: {error}"))?;
     let scenario: Scenario = text.parse().map_err(|error| format!("{file}, {error}"))?;
-    if !is_built(&scenario) {
+    if !is_built(&scenario.settings) {
         return Err(NOT_BUILT.into());
     }
     let runner = Runner::new(&file, &scenario, probe(&file, mark_verdict)?, Recording::Details);
@@ -178,6 +174,9 @@ fn check(
                 | Action::Hold(_)
                 | Action::Duplicate(_)
                 | Action::Deliver(_)
+                | Action::DropOne(..)
+                | Action::DeliverOne(..)
+                | Action::Pause(_)
                 | Action::Intercept(_)
                 | Action::Crash(_)
                 | Action::Restart(_)
@@ -201,12 +200,12 @@ fn check(
             }
         }
         let replay = format!("  replay    cargo lab play {}{options}", quoted(Path::new(&file)));
-        let finish = scenario.steps.iter().zip(outcomes).filter(|(step, _)| step.action == Action::Finish);
+        let finish = scenario.steps.iter().zip(outcomes).filter(|(step, _)| step.action.is_finish());
         let end = finish
             .filter_map(|(_, outcome)| outcome.fired.clone().ok())
             .min()
-            .unwrap_or(*start + scenario.duration);
-        let run = format!("{file}  seed {}  t={}s  hash {hash:016x}", scenario.seed, seconds(end));
+            .unwrap_or(*start + scenario.settings.duration);
+        let run = format!("{file}  seed {}  t={}s  hash {hash:016x}", scenario.settings.seed, seconds(end));
         let count = format!("{} of {} actions skipped", skipped(outcomes), outcomes.len());
         let verdict = match failure {
             Some(failure) => {
@@ -375,16 +374,19 @@ impl<'a> Output<'a> {
             Vec::from_iter(execution.outcomes.iter().flat_map(|outcome| &outcome.clocks).copied());
         clocks.sort_by_key(|reading| reading.at_us);
         let failure = execution.failure.as_ref();
+        let settings = &scenario.settings;
         Output {
             header: json!({
-                "seed": scenario.seed,
-                "servers": scenario.servers,
-                "clients": scenario.clients,
-                "duration_us": micros(scenario.duration),
-                "latency_us": micros(scenario.latency),
-                "snapshots": scenario.snapshots,
-                "limit": scenario.limit,
-                "stage": scenario.sharding.as_ref().map(|sharding| sharding.stage.to_string()),
+                "seed": settings.seed,
+                "servers": settings.servers,
+                "clients": settings.clients,
+                "duration_us": micros(settings.duration),
+                "latency_us": micros(settings.latency),
+                "snapshots": settings.snapshots,
+                "limit": settings.limit,
+                "stage": settings.stage.map(ToString::to_string),
+                "system": settings.rules().system,
+                "features": settings.rules().features(),
                 "start_us": micros(execution.start),
             }),
             hash: format!("{:016x}", execution.hash),
@@ -412,6 +414,7 @@ fn action_json(step: &Step, outcome: &Outcome, start: Duration) -> Value {
         "command": command,
         "key": if let Action::Invoke(_, key, _) = &step.action { Some(key) } else { None },
         "message": outcome.message,
+        "is_on_copy": matches!(step.action, Action::DropOne(Which::Copy, _) | Action::DeliverOne(Which::Copy, _)),
         "due_us": micros(start + step.at),
         "at_us": outcome.fired.as_ref().ok().copied().map(micros),
         "skipped": outcome.fired.as_ref().err(),

@@ -2,14 +2,9 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use labgrading::scenario::{GROUP_SIZE, GROUPS, Settings, System};
 use labraft::ServerId;
 use serde::{Deserialize, Serialize};
-
-/// The letters of lab 4's groups.
-pub(crate) const GROUPS: [char; 3] = ['X', 'Y', 'Z'];
-
-/// The number of servers in each of them.
-pub(crate) const GROUP_SIZE: usize = 3;
 
 /// The number of controllers in lab 4.
 pub(crate) const CONTROLLERS: usize = 2;
@@ -31,6 +26,8 @@ pub enum Target {
     Client(usize),
     /// This controller.
     Controller(usize),
+    /// The resource that a lock protects.
+    Resource,
 }
 
 impl Target {
@@ -38,7 +35,8 @@ impl Target {
     pub(crate) fn named(word: &str) -> Option<Target> {
         match word {
             "leader" => return Some(Target::Leader),
-            // Traces call it `test` in a run with transactions.
+            "resource" => return Some(Target::Resource),
+            // The traces of earlier releases call it `test` in a run with transactions.
             "config" | "test" => return Some(Target::ConfigStore),
             _ => {}
         }
@@ -80,24 +78,34 @@ impl Display for Target {
             Target::Member(group, server) => write!(f, "{}{server}", GROUPS[group]),
             Target::LeaderOf(group) => write!(f, "{}.leader", GROUPS[group]),
             Target::ConfigStore => f.write_str("config"),
+            Target::Resource => f.write_str("resource"),
             Target::Client(client) => write!(f, "C{client}"),
             Target::Controller(controller) => write!(f, "K{controller}"),
         }
     }
 }
 
-/// Numbers the nodes from 0: the servers, then in lab 4 the configuration store, then the clients and the controllers.
+/// Numbers the nodes from 0: the servers, then in lab 4 the configuration store, then the clients, and last the
+/// controllers or the resource.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Layout {
     /// The number of servers in all groups together.
     pub(crate) servers: usize,
     pub(crate) clients: usize,
-    pub(crate) is_sharded: bool,
+    system: System,
 }
 
 impl Layout {
+    pub(crate) fn of(settings: &Settings) -> Layout {
+        Layout { servers: settings.servers, clients: settings.clients, system: settings.rules().system }
+    }
+
+    pub(crate) fn is_sharded(self) -> bool {
+        self.system == System::Sharded
+    }
+
     pub(crate) fn group_size(self) -> usize {
-        if self.is_sharded { GROUP_SIZE } else { self.servers }
+        if self.is_sharded() { GROUP_SIZE } else { self.servers }
     }
 
     pub(crate) fn groups(self) -> usize {
@@ -110,7 +118,7 @@ impl Layout {
     }
 
     fn first_client(self) -> usize {
-        self.servers + usize::from(self.is_sharded)
+        self.servers + usize::from(self.is_sharded())
     }
 
     /// `None` for a leader.
@@ -121,6 +129,7 @@ impl Layout {
             Target::ConfigStore => Some(self.servers),
             Target::Client(client) => Some(self.first_client() + client),
             Target::Controller(controller) => Some(self.first_client() + self.clients + controller),
+            Target::Resource => Some(self.first_client() + self.clients),
             Target::Leader | Target::LeaderOf(_) => None,
         }
     }
@@ -129,8 +138,9 @@ impl Layout {
     pub(crate) fn target(self, number: usize) -> Target {
         match number.checked_sub(self.first_client()) {
             Some(client) if client < self.clients => Target::Client(client),
+            Some(_) if self.system == System::Lock => Target::Resource,
             Some(later) => Target::Controller(later - self.clients),
-            None if !self.is_sharded => Target::Server(number),
+            None if !self.is_sharded() => Target::Server(number),
             None if number == self.servers => Target::ConfigStore,
             None => Target::Member(number / GROUP_SIZE, number % GROUP_SIZE),
         }
@@ -140,14 +150,15 @@ impl Layout {
     pub(crate) fn check(self, target: Target) -> Result<(), String> {
         let last = |number: usize| self.target(number - 1);
         let why = match target {
-            Target::Server(_) | Target::Leader if self.is_sharded => {
+            Target::Server(_) | Target::Leader if self.is_sharded() => {
                 "in lab 4, a server is `X0` or `X.leader`, for example".into()
             }
             Target::Member(..) | Target::LeaderOf(_) | Target::ConfigStore | Target::Controller(_)
-                if !self.is_sharded =>
+                if !self.is_sharded() =>
             {
                 "for lab 4, add a line such as `stage 4b`".into()
             }
+            Target::Resource if self.system != System::Lock => "for the lock, add the line `stage 3e`".into(),
             Target::Server(server) if server >= self.servers => {
                 format!("the last server is {}", last(self.servers))
             }

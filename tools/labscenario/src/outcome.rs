@@ -94,6 +94,15 @@ pub enum Skip {
     #[serde(rename = "needs_2c")]
     NeedsPersistence,
     DidNotUnlock(Target),
+    #[serde(rename = "needs_2e")]
+    NeedsReadIndex,
+    IsVoter(Target),
+    NotVoter(Target),
+    RemovesLeader(Target),
+    InvalidChange(Target),
+    NotAcquired(Target),
+    NotReleased(Target),
+    NoConnectedMajority,
 }
 
 impl Display for Skip {
@@ -115,6 +124,16 @@ impl Display for Skip {
             Skip::DidNotUnlock(server) => write!(f, "{server} released no lock that was taken at that line"),
             Skip::NoElection(server) => write!(f, "no timer made {server} request votes"),
             Skip::NeedsCommands => write!(f, "commands need stage 2B"),
+            Skip::NeedsReadIndex => write!(f, "reads need stage 2E"),
+            Skip::IsVoter(server) => write!(f, "{server} is already a voter"),
+            Skip::NotVoter(server) => write!(f, "{server} is not a voter"),
+            Skip::RemovesLeader(server) => write!(f, "{server} returned RemovesLeader; ask another leader"),
+            Skip::InvalidChange(server) => write!(f, "{server} returned Invalid"),
+            Skip::NotAcquired(client) => write!(f, "{client} has not called `acquire`"),
+            Skip::NotReleased(client) => {
+                write!(f, "{client} has not called `release` since its last `acquire`")
+            }
+            Skip::NoConnectedMajority => write!(f, "no majority has all of its links"),
             Skip::NeedsPersistence => write!(f, "restarts need stage 2C"),
         }
     }

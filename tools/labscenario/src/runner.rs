@@ -64,21 +64,32 @@ impl Runner {
         record: Recording,
         wanted: Wanted,
     ) -> Runner {
-        let config =
-            Config { label: name.into(), record, step_limit: STEP_LIMIT, ..Config::new(scenario.seed) };
+        let config = Config {
+            label: name.into(),
+            record,
+            step_limit: STEP_LIMIT,
+            ..Config::new(scenario.settings.seed)
+        };
         let outcomes = Arc::new(Mutex::new(vec![Outcome::pending(); scenario.steps.len()]));
         let sites = Arc::new(Sites::new(wanted));
-        let run = Standalone::new(config, scenario.servers, support.scope(scenario), &DECODER, {
-            let (scenario, outcomes, sites) = (scenario.clone(), outcomes.clone(), sites.clone());
-            move |context| {
-                // The run starts over if a log line fails it.
-                outcomes.lock().fill(Outcome::pending());
-                sites.found.lock().clear();
-                remove_randomness(context.world(), scenario.latency);
-                Tester::start(context, &scenario, support, outcomes.clone(), sites.clone()).run(&scenario);
-            }
-        });
-        let run = if scenario.sharding.is_some() { run.with_groups() } else { run };
+        let run = Standalone::new(
+            config,
+            scenario.settings.servers,
+            support.scope(&scenario.settings),
+            &DECODER,
+            {
+                let (scenario, outcomes, sites) = (scenario.clone(), outcomes.clone(), sites.clone());
+                move |context| {
+                    // The run starts over if a log line fails it.
+                    outcomes.lock().fill(Outcome::pending());
+                    sites.found.lock().clear();
+                    remove_randomness(context.world(), scenario.settings.latency);
+                    Tester::start(context, &scenario, support, outcomes.clone(), sites.clone())
+                        .run(&scenario);
+                }
+            },
+        );
+        let run = if scenario.layout().is_sharded() { run.with_groups() } else { run };
         Runner { run, twin: None, outcomes, sites }
     }
 

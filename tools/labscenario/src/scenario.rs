@@ -1,40 +1,20 @@
-//! A scenario, and how it is printed.
+//! A scenario: its settings, and its steps with their triggers and actions.
 
 use std::borrow::Cow;
-use std::fmt::{self, Display, Formatter};
 use std::time::Duration;
 
+use labgrading::scenario::Settings;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::nodes::{GROUPS, Layout, Target};
-use crate::sharding::{ProtocolMessage, Sharding};
-
-/// The first line of a scenario, without the version.
-pub(crate) const FORMAT: &str = "raftlab scenario";
-
-/// The version that this kit reads and writes.
-pub(crate) const VERSION: &str = "1";
+use crate::nodes::{Layout, Target};
+use crate::sharding::ProtocolMessage;
 
 /// A cluster, and what happens to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Scenario {
-    /// Determines the servers' random numbers, and thus their election timeouts.
-    pub seed: u64,
-    /// The number of servers, in all groups together.
-    pub servers: usize,
-    /// The number of clients. If there are any, the servers run the key-value service.
-    pub clients: usize,
-    /// The length of the run.
-    pub duration: Duration,
-    /// The one-way delay of every message.
-    pub latency: Duration,
-    /// The number of entries between a service's snapshots; 0 disables snapshots.
-    pub snapshots: usize,
-    /// The log size in bytes at which the key-value service takes a snapshot.
-    pub limit: Option<usize>,
-    /// The settings of lab 4, if the servers run it.
-    pub sharding: Option<Sharding>,
+    /// The system that it runs.
+    pub settings: Settings,
     /// The steps. They run by time, and in this order if their times are equal.
     pub steps: Vec<Step>,
 }
@@ -80,6 +60,10 @@ pub enum Point {
 pub enum Action<S = Target> {
     /// Passes a command to `start`.
     Submit(S, String),
+    /// Calls `read_index`.
+    Read(S),
+    /// Asks a leader to add or remove the second server, and repeats that for as long as it returns `NotReady`.
+    Reconfigure(S, Membership, S),
     /// Crashes a server. Its messages in flight still arrive.
     Crash(S),
     /// Starts a server from its saved state, crashing it first if it is up.
@@ -106,7 +90,11 @@ pub enum Action<S = Target> {
     Duplicate(MessageId),
     /// Immediately delivers a message that is in flight or held.
     Deliver(MessageId),
-    /// Does one of those to the message that has triggered it.
+    /// Drops only one copy of a duplicated message.
+    DropOne(Which, MessageId),
+    /// Delivers only one.
+    DeliverOne(Which, MessageId),
+    /// Drops, holds or duplicates the message that has triggered it.
     Intercept(Verb),
     /// Delivers all messages that are held.
     DeliverHeld,
@@ -120,6 +108,8 @@ pub enum Action<S = Target> {
     Invoke(usize, String, Operation),
     /// Likewise for a transaction, which has these keys and operations.
     Transact(usize, Vec<(String, Operation)>),
+    /// Likewise for a use of the lock.
+    UseLock(usize, LockUse),
     /// Makes a controller rebalance the shards across these groups.
     Change(usize, Vec<usize>),
     /// Makes a controller finish the newest configuration.
@@ -128,6 +118,36 @@ pub enum Action<S = Target> {
     Stall(S, Unlock, Duration),
     /// Ends all faults, checks that the cluster makes progress, and ends the run.
     Finish,
+    /// Ends all faults but the cuts, checks that the connected majority keeps a leader and commits, and ends the run.
+    FinishWithCuts,
+}
+
+/// A change of membership.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs)]
+pub enum Membership {
+    Add,
+    Remove,
+}
+
+/// What a client of the lock can do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LockUse {
+    /// Calls `acquire`.
+    Acquire,
+    /// Increments the resource's counter, with the client's last token.
+    Write,
+    /// Calls `release`.
+    Release,
+}
+
+/// One copy of a duplicated message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Which {
+    /// The one in flight.
+    Original,
+    /// The one that was held last.
+    Copy,
 }
 
 /// A client's operation.
@@ -141,6 +161,8 @@ pub enum Operation {
     Append(String),
     /// Extends the value by one that the kit chooses.
     AppendUnique,
+    /// Replaces the first value by the second, if the key has the first.
+    Swap(String, String),
     /// In a transaction, requires this value.
     Expect(String),
 }
@@ -205,59 +227,46 @@ impl MessageId {
 }
 
 impl Operation {
-    /// The value that it names.
+    /// The value that it writes, or else the one that it expects.
     pub fn value(&self) -> Option<&String> {
         match self {
             Operation::Get | Operation::AppendUnique => None,
-            Operation::Put(value) | Operation::Append(value) | Operation::Expect(value) => Some(value),
+            Operation::Put(value)
+            | Operation::Append(value)
+            | Operation::Expect(value)
+            | Operation::Swap(_, value) => Some(value),
         }
     }
 
-    fn verb(&self) -> &'static str {
+    pub(crate) fn verb(&self) -> &'static str {
         match self {
             Operation::Get => "get",
             Operation::Put(_) => "put",
             Operation::Append(_) | Operation::AppendUnique => "append",
+            Operation::Swap(..) => "swap",
             Operation::Expect(_) => "expect",
         }
     }
 
-    /// Its key and its value in quotes, each after a space.
-    fn operands(&self, key: &String) -> String {
-        let mut operands = String::new();
-        for text in [key].into_iter().chain(self.value()) {
-            operands += &format!(" {}", Value::from(text.as_str()));
+    /// Its key and its values, in quotes.
+    pub(crate) fn operands(&self, key: &str) -> Vec<String> {
+        let mut texts = vec![key];
+        if let Operation::Swap(expected, _) = self {
+            texts.push(expected);
         }
-        operands
+        texts.extend(self.value().map(String::as_str));
+        texts.into_iter().map(|text| Value::from(text).to_string()).collect()
     }
 
     /// Such as `append("k", "v")`.
     pub(crate) fn call(&self, key: &str) -> String {
-        let value = self.value().map_or_else(String::new, |value| format!(", {value:?}"));
-        format!("{}({key:?}{value})", self.verb())
+        format!("{}({})", self.verb(), self.operands(key).join(", "))
     }
 }
 
 impl Scenario {
     pub(crate) fn layout(&self) -> Layout {
-        Layout { servers: self.servers, clients: self.clients, is_sharded: self.sharding.is_some() }
-    }
-}
-
-impl Default for Scenario {
-    fn default() -> Scenario {
-        let (duration, latency) = (Duration::from_secs(10), Duration::from_millis(10));
-        Scenario {
-            seed: 1,
-            servers: 3,
-            clients: 0,
-            duration,
-            latency,
-            snapshots: 0,
-            limit: None,
-            sharding: None,
-            steps: Vec::new(),
-        }
+        Layout::of(&self.settings)
     }
 }
 
@@ -274,6 +283,12 @@ impl Action {
     pub fn verb(&self) -> &'static str {
         match self {
             Action::Submit(..) => "submit",
+            Action::Read(_) => "read",
+            Action::Reconfigure(_, Membership::Add, _) => "add",
+            Action::Reconfigure(_, Membership::Remove, _) => "remove",
+            Action::UseLock(_, LockUse::Acquire) => "acquire",
+            Action::UseLock(_, LockUse::Write) => "write",
+            Action::UseLock(_, LockUse::Release) => "release",
             Action::Crash(_) => "crash",
             Action::Restart(_) => "restart",
             Action::Pause(_) => "pause",
@@ -281,10 +296,10 @@ impl Action {
             Action::Isolate(_) => "isolate",
             Action::Cut(..) => "cut",
             Action::HealLink(..) | Action::HealServer(_) | Action::HealAll => "heal",
-            Action::Drop(_) | Action::Intercept(Verb::Drop) => "drop",
+            Action::Drop(_) | Action::DropOne(..) | Action::Intercept(Verb::Drop) => "drop",
             Action::Hold(_) | Action::Intercept(Verb::Hold) => "hold",
             Action::Duplicate(_) | Action::Intercept(Verb::Duplicate) => "duplicate",
-            Action::Deliver(_) | Action::DeliverHeld => "deliver",
+            Action::Deliver(_) | Action::DeliverOne(..) | Action::DeliverHeld => "deliver",
             Action::Timeout(_) => "timeout",
             Action::HoldTimers(_) => "hold timers",
             Action::ReleaseTimers(_) => "release timers",
@@ -293,7 +308,7 @@ impl Action {
             Action::Change(..) => "change",
             Action::Recover(_) => "recover",
             Action::Stall(..) => "stall",
-            Action::Finish => "finish",
+            Action::Finish | Action::FinishWithCuts => "finish",
         }
     }
 
@@ -302,6 +317,14 @@ impl Action {
         let find_any = |only: Option<Target>| only.map_or(Some(None), |server| find(server).map(Some));
         Some(match self.clone() {
             Action::Submit(server, command) => Action::Submit(find(server)?, command),
+            Action::Read(server) => Action::Read(find(server)?),
+            Action::Reconfigure(asked, change, server) => {
+                Action::Reconfigure(find(asked)?, change, find(server)?)
+            }
+            Action::UseLock(client, call) => Action::UseLock(client, call),
+            Action::DropOne(which, message) => Action::DropOne(which, message),
+            Action::DeliverOne(which, message) => Action::DeliverOne(which, message),
+            Action::FinishWithCuts => Action::FinishWithCuts,
             Action::Crash(server) => Action::Crash(find(server)?),
             Action::Restart(server) => Action::Restart(find(server)?),
             Action::Pause(server) => Action::Pause(find(server)?),
@@ -333,6 +356,7 @@ impl Action {
     pub(crate) fn targets(&self) -> Vec<Target> {
         match self {
             Action::Submit(server, _)
+            | Action::Read(server)
             | Action::Crash(server)
             | Action::Restart(server)
             | Action::Pause(server)
@@ -343,105 +367,36 @@ impl Action {
             | Action::HealServer(server) => vec![*server],
             Action::HoldTimers(only) | Action::ReleaseTimers(only) => Vec::from_iter(*only),
             Action::Cut(one, other) | Action::HealLink(one, other) => vec![*one, *other],
-            Action::Invoke(client, ..) | Action::Transact(client, _) => vec![Target::Client(*client)],
+            Action::Reconfigure(asked, _, server) => vec![*server, *asked],
+            Action::Invoke(client, ..) | Action::Transact(client, _) | Action::UseLock(client, _) => {
+                vec![Target::Client(*client)]
+            }
             Action::Change(controller, _) | Action::Recover(controller) => {
                 vec![Target::Controller(*controller)]
             }
-            Action::HealAll | Action::Finish | Action::Intercept(_) | Action::DeliverHeld => Vec::new(),
+            Action::HealAll
+            | Action::Finish
+            | Action::FinishWithCuts
+            | Action::Intercept(_)
+            | Action::DeliverHeld => Vec::new(),
             Action::Drop(message)
             | Action::Hold(message)
             | Action::Duplicate(message)
+            | Action::DropOne(_, message)
+            | Action::DeliverOne(_, message)
             | Action::Deliver(message) => vec![message.from, message.to],
         }
     }
 }
 
-impl Display for Scenario {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Scenario { seed, servers, clients, duration, latency, snapshots, limit, sharding, steps } = self;
-        writeln!(f, "{FORMAT} {VERSION}\nseed {seed}")?;
-        match sharding {
-            Some(Sharding { stage, owners }) => {
-                writeln!(f, "stage {stage}\ngroups {}\nshards {owners}", self.layout().groups())?;
-            }
-            None => writeln!(f, "servers {servers}")?,
-        }
-        if *clients > 0 || sharding.is_some() {
-            writeln!(f, "clients {clients}")?;
-        }
-        writeln!(f, "duration {duration:?}\nlatency {latency:?}")?;
-        if *snapshots > 0 {
-            writeln!(f, "snapshots {snapshots}")?;
-        }
-        if let Some(limit) = limit {
-            writeln!(f, "limit {limit}")?;
-        }
-        steps.iter().try_for_each(|step| writeln!(f, "{step}"))
+impl<S> Action<S> {
+    /// True if it ends the run.
+    pub fn is_finish(&self) -> bool {
+        matches!(self, Action::Finish | Action::FinishWithCuts)
     }
-}
 
-/// The alternate form, `{:#}`, omits the time.
-impl Display for Step {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        if !f.alternate() {
-            write!(f, "at {}s ", self.at.as_micros() as f64 / 1e6)?;
-        }
-        if let Some(trigger) = self.trigger {
-            write!(f, "{trigger} ")?;
-        }
-        f.write_str(self.action.verb())?;
-        match &self.action {
-            Action::Submit(server, command) => write!(f, " {server} {}", Value::from(command.as_str())),
-            Action::Drop(message)
-            | Action::Hold(message)
-            | Action::Duplicate(message)
-            | Action::Deliver(message) => {
-                write!(f, " {message}")
-            }
-            Action::Intercept(_) => f.write_str(" it"),
-            Action::DeliverHeld => f.write_str(" held"),
-            Action::Invoke(client, key, operation) => write!(f, " C{client}{}", operation.operands(key)),
-            Action::Transact(client, operations) => {
-                write!(f, " C{client}")?;
-                for (key, operation) in operations {
-                    write!(f, " {}{}", operation.verb(), operation.operands(key))?;
-                }
-                Ok(())
-            }
-            Action::Change(controller, among) => {
-                write!(f, " K{controller}")?;
-                for &group in among {
-                    write!(f, " {}", GROUPS[group])?;
-                }
-                Ok(())
-            }
-            Action::Stall(server, Unlock { file, line, function, ordinal }, span) => {
-                let line = function.clone().unwrap_or(line.to_string());
-                let ordinal = if *ordinal > 1 { format!(" {ordinal}") } else { String::new() };
-                write!(f, " {server} {file}:{line}{ordinal} for {span:?}")
-            }
-            action => action.targets().iter().try_for_each(|server| write!(f, " {server}")),
-        }
-    }
-}
-
-impl Display for Trigger {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        match self {
-            Trigger::Server(server, Point::BeforeSave) => write!(f, "before {server} saves"),
-            Trigger::Server(server, Point::AfterSave) => write!(f, "after {server} saves"),
-            Trigger::Server(server, Point::AfterSend) => write!(f, "after {server} sends"),
-            Trigger::Leadership(span) => write!(f, "after {}ms of leadership", span.as_micros() as f64 / 1e3),
-            Trigger::Message(message) => message.fmt(f),
-        }
-    }
-}
-
-impl Display for MessageId {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let MessageId { from, to, kind, is_reply, ordinal } = self;
-        let is_word = !kind.is_empty() && kind.chars().all(char::is_alphanumeric);
-        let kind = if is_word { kind.to_string() } else { Value::from(&**kind).to_string() };
-        write!(f, "{from}->{to} {kind} {}{ordinal}", if *is_reply { "reply " } else { "" })
+    /// True if it stops or advances a clock, which no lease survives.
+    pub fn moves_a_clock(&self) -> bool {
+        matches!(self, Action::Timeout(_) | Action::HoldTimers(_))
     }
 }

@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use harness_core::runner::Standalone;
 use harness_raft::{Cluster, DECODER, Monitor};
+use labgrading::scenario::{Settings, System};
 use labgrading::{Class, Scope};
 use labrpc::{Config, Event, Observer, What};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::outcome::Skip;
-use crate::scenario::{Action, Scenario};
+use crate::scenario::Action;
 use crate::system::poll;
 
 const ELECTED_WITHIN: Duration = Duration::from_secs(5);
@@ -59,12 +60,12 @@ impl Support {
     }
 
     /// The checks that apply to the code in this scenario.
-    pub(crate) fn scope(self, scenario: &Scenario) -> Scope {
+    pub(crate) fn scope(self, settings: &Settings) -> Scope {
         match self {
-            _ if scenario.clients > 0 || scenario.sharding.is_some() => Scope::Service,
+            _ if settings.rules().system != System::Raft => Scope::Service,
             Support { submit: false, .. } => Scope::Elections,
             Support { restart: false, .. } => Scope::Logs,
-            _ if scenario.snapshots == 0 => Scope::Disk,
+            _ if settings.snapshots == 0 => Scope::Disk,
             _ => Scope::Snapshots,
         }
     }
@@ -72,7 +73,8 @@ impl Support {
     /// Returns the reason for skipping an action that needs a later stage.
     pub(crate) fn check(self, action: &Action) -> Result<(), Skip> {
         match action {
-            Action::Submit(..) if !self.submit => Err(Skip::NeedsCommands),
+            Action::Submit(..) | Action::FinishWithCuts if !self.submit => Err(Skip::NeedsCommands),
+            Action::Read(_) if !labraft::HAS_READ_INDEX => Err(Skip::NeedsReadIndex),
             Action::Restart(_) if !self.restart => Err(Skip::NeedsPersistence),
             _ => Ok(()),
         }

@@ -19,7 +19,8 @@ use crate::outcome::{Outcomes, Skip};
 use crate::scenario::{Action, Point, Scenario, Step, Trigger};
 use crate::stalls::Stalls;
 use crate::support::Support;
-use crate::system::{self, poll};
+use crate::system::poll;
+use crate::{lasting_cuts, systems};
 
 /// The interval between calls to `get_state`. They reveal changes that no message does, and detect a server that hangs.
 const POLL: Duration = Duration::from_millis(50);
@@ -33,8 +34,11 @@ pub(crate) struct Tester {
     outcomes: Outcomes,
     next_poll: Duration,
     sites: Arc<Sites>,
-    /// True once `finish` has fired.
-    is_finished: bool,
+    context: Context,
+    /// True if the run has reads that may rely on a lease.
+    may_have_leases: bool,
+    /// The `finish` that has fired, if any.
+    finish: Option<Action<usize>>,
     /// The groups' leaders at the last poll, if each could reach a majority.
     leaders: Option<Vec<usize>>,
     /// The total time with such leaders.
@@ -61,9 +65,9 @@ impl Tester {
         {
             context.world().follow_functions();
         }
-        let system = system::start(context, scenario, events.clone());
+        let system = systems::start(context, &scenario.settings, events.clone());
         let stalls = Stalls::new(context, outcomes.clone(), sites.clone());
-        if layout.is_sharded {
+        if layout.is_sharded() {
             // A whole second is easy to subtract from the times in a trace.
             *sites.start.lock() = Duration::from_secs(world.now().as_secs() + 1);
         }
@@ -76,7 +80,11 @@ impl Tester {
             outcomes,
             next_poll: Duration::ZERO,
             sites,
-            is_finished: false,
+            context: context.clone(),
+            may_have_leases: labraft::HAS_READ_INDEX
+                && (scenario.settings.clients > 0
+                    || scenario.steps.iter().any(|step| matches!(step.action, Action::Read(_)))),
+            finish: None,
             leaders: None,
             leadership: Duration::ZERO,
             waiting: Vec::new(),
@@ -85,30 +93,34 @@ impl Tester {
 
     pub(crate) fn run(&mut self, scenario: &Scenario) {
         let mut steps: Vec<(usize, &Step)> = scenario.steps.iter().enumerate().collect();
-        steps.retain(|(_, step)| step.at < scenario.duration);
+        steps.retain(|(_, step)| step.at < scenario.settings.duration);
         steps.sort_by_key(|(_, step)| step.at);
         let start = *self.sites.start.lock();
         for (index, step) in steps {
             self.advance_to(start + step.at);
             self.begin(index, step.trigger, &step.action);
         }
-        self.advance_to(start + scenario.duration);
+        self.advance_to(start + scenario.settings.duration);
         // A cluster that has lost its leader for good must not escape the check.
-        if let Some(&(_, index, _)) = self.waiting.iter().find(|(.., action)| *action == Action::Finish) {
-            self.begin(index, None, &Action::Finish);
+        for (_, index, action) in mem::take(&mut self.waiting) {
+            if action.is_finish() {
+                self.begin(index, None, &action);
+            }
         }
-        if self.is_finished {
-            self.injector.system.check_progress();
+        match self.finish {
+            Some(Action::FinishWithCuts) => lasting_cuts::check(&mut self.injector.system.cluster(0)),
+            Some(_) => self.injector.system.check_progress(),
+            None => {}
         }
         self.injector.system.check_at_end();
     }
 
     /// Polls the servers and fires triggered actions until `end`.
     fn advance_to(&mut self, end: Duration) {
-        while self.world.now() < end && !self.is_finished {
+        while self.world.now() < end && self.finish.is_none() {
             let now = self.world.now();
             if self.next_poll <= now {
-                self.injector.system.check_so_far();
+                self.injector.system.tick();
                 self.track_leadership();
                 while self.next_poll <= self.world.now() {
                     self.next_poll += POLL;
@@ -149,19 +161,19 @@ impl Tester {
         leaders
     }
 
-    /// True if a server has links to a majority of its group that is running, counting itself.
-    fn reaches_majority(&self, server: usize) -> bool {
-        let size = self.layout.group_size();
-        let first = server - server % size;
-        let reached = (first..first + size).map(node_of).filter(|&peer| {
+    /// True if a server has links to a running majority of its group's voters, counting itself.
+    fn reaches_majority(&mut self, server: usize) -> bool {
+        let (group, id) = self.layout.split(server);
+        let voters = self.injector.system.cluster(group).voters();
+        let reached = voters.voters().map(|voter| node_of(server - id + voter)).filter(|&peer| {
             self.world.is_up(peer) && !self.world.is_paused(peer) && !self.world.is_cut(node_of(server), peer)
         });
-        reached.count() > size / 2
+        reached.count() > voters.len() / 2
     }
 
     /// Fires, arms or skips a step that is due.
     fn begin(&mut self, index: usize, trigger: Option<Trigger>, action: &Action) {
-        if self.is_finished {
+        if self.finish.is_some() {
             return;
         }
         if let Some(Trigger::Leadership(span)) = trigger {
@@ -188,7 +200,7 @@ impl Tester {
         let watched = if let Some(Trigger::Server(server, _)) = trigger { Some(server) } else { None };
         self.outcomes.lock()[index].leader = action.targets().into_iter().chain(watched).find_map(leader);
         let (awaited, until_then) = match trigger {
-            Some(_) if self.is_finished => return Ok(()),
+            Some(_) if self.finish.is_some() => return Ok(()),
             Some(Trigger::Message(message)) => (Awaited::Message(message), Skip::NoSuchMessage),
             Some(Trigger::Server(server, point)) => {
                 let server = find(server).ok_or(Skip::NoLeader)?;
@@ -226,17 +238,27 @@ impl Tester {
     }
 
     fn fire(&mut self, index: usize, action: &Action<usize>) {
-        if self.is_finished {
+        if self.finish.is_some() {
             return self.note(index, Err(Skip::RunEnded));
         }
-        if *action == Action::Finish {
+        if action.is_finish() {
             if !self.support.restart
                 && (0..self.layout.servers).any(|server| !self.world.is_up(node_of(server)))
             {
                 return self.note(index, Err(Skip::NeedsPersistence));
             }
-            self.is_finished = true;
+            if *action == Action::FinishWithCuts
+                && lasting_cuts::connected_majority(&self.world, self.layout.servers).is_none()
+            {
+                return self.note(index, Err(Skip::NoConnectedMajority));
+            }
+            self.finish = Some(action.clone());
             self.sites.close();
+        }
+        if action.moves_a_clock() && self.may_have_leases {
+            self.context.note_setup(|| {
+                "the scenario has stopped or advanced a clock, which no lease survives".into()
+            });
         }
         // Noted first, because the action may end the run.
         self.note(index, Ok(self.world.now()));

@@ -1,10 +1,12 @@
-//! Checks that a step suits its scenario's settings, which may follow it in the file.
+//! Checks that a step suits its scenario's nodes and stage.
 
-use crate::nodes::Target;
-use crate::scenario::{Action, Operation, Point, Scenario, Step, Trigger};
-use crate::sharding::ShardStage;
+use labgrading::scenario::{Feature, Settings, System};
 
-pub(crate) fn check_step(step: &Step, scenario: &Scenario) -> Result<(), String> {
+use crate::nodes::{Layout, Target};
+use crate::scenario::{Action, Operation, Point, Step, Trigger};
+
+pub(crate) fn check_step(step: &Step, settings: &Settings) -> Result<(), String> {
+    let rules = settings.rules();
     let mut targets = step.action.targets();
     match step.trigger {
         Some(Trigger::Server(server, Point::BeforeSave))
@@ -21,14 +23,30 @@ pub(crate) fn check_step(step: &Step, scenario: &Scenario) -> Result<(), String>
     if let Action::Change(_, among) = &step.action {
         targets.extend(among.iter().map(|&group| Target::LeaderOf(group)));
     }
-    for target in targets {
-        scenario.layout().check(target)?;
-    }
     let has_message = matches!(step.trigger, Some(Trigger::Message(_)));
-    let why = match step.action {
-        Action::Submit(..) if scenario.clients > 0 || scenario.sharding.is_some() => {
-            "with clients, use `put` or `append` instead of `submit`"
+    match step.action {
+        Action::Submit(..) if rules.has(Feature::Gets) => {
+            return Err("with clients, use `put` or `append` instead of `submit`".into());
         }
+        Action::Invoke(.., Operation::Put(_) | Operation::Append(_)) if rules.has(Feature::Transactions) => {
+            return Err(
+                "from 4D on, the kit chooses the values; write `append C0 \"k0\"`, for example".into()
+            );
+        }
+        Action::Invoke(.., Operation::AppendUnique) if rules.system == System::Service => {
+            return Err("`append` needs a key and a value, as in `append C0 \"k\" \"v\"`".into());
+        }
+        // Adding a client would only lead to the next error.
+        Action::UseLock(..) | Action::Invoke(.., Operation::Swap(..)) => check_stage(&step.action, settings)?,
+        _ => {}
+    }
+    for target in targets {
+        Layout::of(settings).check(target)?;
+    }
+    if has_message {
+        rules.require(&[Feature::MessageTriggers], "this trigger")?;
+    }
+    let why = match step.action {
         Action::Cut(one, other) | Action::HealLink(one, other) if one.is_caller() && other.is_caller() => {
             "there is no link between clients"
         }
@@ -36,48 +54,41 @@ pub(crate) fn check_step(step: &Step, scenario: &Scenario) -> Result<(), String>
             "a link connects two different servers"
         }
         Action::Intercept(_) if !has_message => "`it` needs a trigger, such as `after C0 sends Execute`",
-        _ => match &scenario.sharding {
-            Some(sharding) => return check_stage(&step.action, sharding.stage),
-            None if has_message || needs_lab_4(&step.action) => {
-                "this needs lab 4; add a line such as `stage 4e`"
-            }
-            None => return Ok(()),
-        },
+        _ => return check_stage(&step.action, settings),
     };
     Err(why.into())
 }
 
-fn needs_lab_4(action: &Action) -> bool {
-    match action {
-        Action::Crash(node) | Action::Restart(node) | Action::Pause(node) | Action::Resume(node) => {
-            node.is_caller()
-        }
-        Action::Transact(..) | Action::Invoke(.., Operation::AppendUnique) => true,
-        _ => false,
-    }
-}
-
 /// A correct solution of a stage need not survive what only later chapters introduce.
-fn check_stage(action: &Action, stage: ShardStage) -> Result<(), String> {
-    let (needed, what) = match action {
-        Action::Change(..) | Action::Recover(_) if !stage.has_migrations() => {
-            (ShardStage::MovingTransactions, "a controller beside transactions")
+fn check_stage(action: &Action, settings: &Settings) -> Result<(), String> {
+    let require = |features: &[Feature], what: &str| settings.rules().require(features, what);
+    let verb = &format!("`{}`", action.verb());
+    match action {
+        Action::Submit(..) => require(&[Feature::Commands], verb),
+        Action::Read(_) => require(&[Feature::ReadIndex], verb),
+        Action::Reconfigure(..) => require(&[Feature::Membership], verb),
+        Action::FinishWithCuts => require(&[Feature::LastingCuts], "`finish with cuts`"),
+        Action::Invoke(.., Operation::Get) => require(&[Feature::Gets], verb),
+        Action::Invoke(.., Operation::Swap(..)) => require(&[Feature::Swaps], verb),
+        Action::Invoke(.., Operation::AppendUnique) => require(&[Feature::UniqueValues], verb),
+        Action::Invoke(..) => require(&[Feature::ChosenValues], verb),
+        Action::UseLock(..) => require(&[Feature::Locking], verb),
+        Action::Transact(..) => require(&[Feature::Transactions], "a transaction"),
+        Action::Change(0, _) => require(&[Feature::Migrations], verb),
+        Action::Change(..) => {
+            require(&[Feature::Migrations, Feature::ControllerCrashes], "a second controller")
         }
-        Action::Invoke(.., Operation::Put(_) | Operation::Append(_)) if stage >= ShardStage::Transactions => {
-            return Err(
-                "from 4D on, the kit chooses the values; write `append C0 \"k0\"`, for example".into()
-            );
-        }
-        Action::Change(1.., _) => (ShardStage::Controllers, "a second controller"),
-        Action::Recover(_) => (ShardStage::Controllers, "`recover`"),
+        Action::Recover(_) => require(&[Feature::Migrations, Feature::ControllerCrashes], verb),
         Action::Crash(Target::Controller(_)) | Action::Restart(Target::Controller(_)) => {
-            (ShardStage::Controllers, "a crash of a controller")
+            require(&[Feature::ControllerCrashes], "a crash of a controller")
         }
-        Action::Transact(..) => (ShardStage::Transactions, "a transaction"),
         Action::Crash(Target::Client(_)) | Action::Restart(Target::Client(_)) => {
-            (ShardStage::Recovery, "a crash of a client")
+            require(&[Feature::ClientCrashes], "a crash of a client")
         }
-        _ => return Ok(()),
-    };
-    if stage < needed { Err(format!("{what} needs `stage {needed}`")) } else { Ok(()) }
+        Action::Restart(_) => require(&[Feature::Restarts], verb),
+        Action::Pause(node) | Action::Resume(node) if node.is_caller() => {
+            require(&[Feature::ClientPauses], "a pause of a client")
+        }
+        _ => Ok(()),
+    }
 }

@@ -101,17 +101,11 @@ impl Source for InPlaceOfReference<'_> {
         let changes = |lab: &str| {
             overlay.files.iter().any(|(file, _)| file.starts_with(Path::new(REFERENCE).join(lab)))
         };
-        let labs = [
-            ("raft", Subject::Raft, ""),
-            ("kv", Subject::Service, "lab 3; use stage 3a or 3b, or a scenario with clients"),
-            ("shard", Subject::Sharded, "lab 4; use a stage from 4b on, or a scenario with such a stage"),
-        ];
-        match labs.into_iter().find(|&(folder, ..)| changes(folder)) {
-            None => return Err(Error::Usage(format!("scenarios run no code that{options} changes"))),
-            Some((_, needed, advice)) if subject < needed => {
-                return Err(Error::Usage(format!("{} changes only {advice}", options.trim())));
-            }
-            Some(_) => {}
+        if !subject.labs().iter().any(|lab| changes(lab.short_name())) {
+            return Err(Error::Usage(match catalog.labs.iter().find(|lab| changes(lab.short_name())) {
+                Some(lab) => format!("{} changes only lab {}; use one of its stages", options.trim(), lab.id),
+                None => format!("scenarios run no code that{options} changes"),
+            }));
         }
         let tree = WorkTree::of(kit, &[])?;
         tree.lay_over(&overlay)?;

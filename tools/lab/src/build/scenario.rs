@@ -3,6 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use labgrading::scenario::{STAGES, Settings, StageRules};
+use labgrading::{Lab, lab_of};
+
 use super::{check_statically, force_rebuild, message_format, tracing};
 use crate::error::Error;
 use crate::kit::{Code, Kit, ungraded};
@@ -11,50 +14,44 @@ use crate::students::up_to_lab;
 
 const PACKAGE: &str = "labscenario";
 
-/// The code that a scenario runs.
+/// The code that a scenario runs: the lab with this ID, and those that it builds on. Later labs need not compile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Subject {
-    /// Lab 2 only, so lab 3 need not compile.
-    Raft,
-    /// Labs 2 and 3, so lab 4 need not compile.
-    Service,
-    /// All labs. Such a binary runs any scenario.
-    Sharded,
-}
+pub struct Subject(&'static str);
 
 impl Subject {
-    /// What this scenario needs. Only the binary can parse it, so this just looks for a stage and for clients.
+    /// What the scenarios of a stage need.
+    pub fn of_stage(stage: &'static StageRules) -> Subject {
+        Subject(lab_of(stage.id))
+    }
+
+    /// The code that runs any scenario.
+    pub fn all() -> Subject {
+        STAGES.iter().map(Subject::of_stage).max().unwrap_or_default()
+    }
+
+    /// What this scenario needs. If its settings are malformed, the run reports that.
     pub fn of(scenario: &str) -> Subject {
-        let of_line = |line: &str| {
-            let mut words = line.split('#').next().unwrap_or_default().split_whitespace();
-            match words.next().unwrap_or_default().to_ascii_lowercase().as_str() {
-                "stage" => Subject::Sharded,
-                "clients"
-                    if words
-                        .next()
-                        .is_some_and(|count| count.parse::<usize>().is_ok_and(|count| count > 0)) =>
-                {
-                    Subject::Service
-                }
-                _ => Subject::Raft,
-            }
-        };
-        scenario.split(['\r', '\n']).map(of_line).max().unwrap_or(Subject::Raft)
+        Settings::read(scenario)
+            .map_or(Subject::default(), |(settings, _)| Subject::of_stage(settings.rules()))
     }
 
     /// Like [`Subject::of`]. If the file cannot be read, the run reports that.
     pub fn of_file(file: &Path) -> Subject {
         // A pipe can be read only once.
         let text = file.is_file().then(|| read_scenario(file).ok()).flatten();
-        text.map_or(Subject::Raft, |text| Subject::of(&text))
+        text.map_or(Subject::default(), |text| Subject::of(&text))
     }
 
-    fn lab(self) -> &'static str {
-        match self {
-            Subject::Raft => "2",
-            Subject::Service => "3",
-            Subject::Sharded => "4",
-        }
+    /// The labs, lowest first; empty if the course does not have this one.
+    pub fn labs(self) -> Vec<&'static Lab> {
+        up_to_lab(self.0)
+    }
+}
+
+/// Raft alone.
+impl Default for Subject {
+    fn default() -> Subject {
+        Subject::of_stage(StageRules::implied(false))
     }
 }
 
@@ -70,14 +67,17 @@ pub fn build(
     subject: Subject,
     mut log: Option<&mut String>,
 ) -> Result<PathBuf, Error> {
+    if subject.labs().is_empty() {
+        return Err(Error::Usage(format!("this needs lab {}, which is not part of this course", subject.0)));
+    }
     if code.is_students() {
         ungraded::warn(kit);
     }
-    check_statically(kit, &code.students_modules(subject.lab()).collect(), true)?;
+    check_statically(kit, &code.students_modules(subject.0).collect(), true)?;
     let program = compile(kit, code, subject, log.as_deref_mut())?;
     let built_from = Command::new(&program).arg("source").output();
     let built_from = built_from.map_err(|error| Error::file("run", &program, &error))?.stdout;
-    if built_from.trim_ascii() == kit.source(code, subject.lab())?.as_bytes() {
+    if built_from.trim_ascii() == kit.source(code, subject.0)?.as_bytes() {
         return Ok(program);
     }
     force_rebuild(kit)?;
@@ -89,14 +89,14 @@ fn compile(kit: &Kit, code: Code, subject: Subject, log: Option<&mut String>) ->
     let command = |features: &[String]| {
         let mut cargo = kit.cargo();
         cargo.args(["build", "--package", PACKAGE, "--bin", PACKAGE, format]).args(features);
-        cargo.args((subject < Subject::Sharded).then_some("--no-default-features"));
-        cargo.args((subject == Subject::Service).then_some("--features=kv"));
+        cargo.arg("--no-default-features");
+        // `labscenario` has a feature for each lab above Raft.
+        cargo.args(subject.labs()[1..].iter().map(|lab| format!("--features={}", lab.short_name())));
         cargo.args(code.feature.iter().flat_map(|feature| ["--features", feature]));
         cargo
     };
-    let program = tracing::build(kit, code, up_to_lab(subject.lab()), "the cluster", command, log)?
-        .programs
-        .remove(PACKAGE);
+    let program =
+        tracing::build(kit, code, subject.labs(), "the cluster", command, log)?.programs.remove(PACKAGE);
     program.ok_or_else(|| Error::Kit(format!("cargo did not build the binary {PACKAGE}")))
 }
 
@@ -106,10 +106,13 @@ mod tests {
 
     #[test]
     fn a_scenario_needs_only_the_labs_that_it_runs() {
-        assert_eq!(Subject::of("Stage 4b\rclients 2"), Subject::Sharded);
-        assert_eq!(Subject::of("seed 1\r\n  Clients\t2# why\r\n"), Subject::Service);
-        for text in ["", "clients 0", "# clients 2", "at 1s submit S0 \"clients 2\""] {
-            assert_eq!(Subject::of(text), Subject::Raft, "{text}");
+        let of = |lines: &str| Subject::of(&format!("raftlab scenario 1\n{lines}")).0;
+        assert_eq!(of("Stage 4b\rclients 2"), "4");
+        for lines in ["seed 1\r\n  Clients\t2# why\r\n", "stage 3e"] {
+            assert_eq!(of(lines), "3", "{lines}");
+        }
+        for lines in ["", "stage 2f", "clients 0", "# clients 2", "at 1s submit S0 \"clients 2\""] {
+            assert_eq!(of(lines), "2", "{lines}");
         }
     }
 }

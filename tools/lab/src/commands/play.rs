@@ -4,9 +4,11 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use clap::builder::PossibleValuesParser;
 use clap::{Args, value_parser};
 use labgrading::Test;
 use labgrading::parse_ranges;
+use labgrading::scenario::{Settings, StageRules};
 
 use super::parse::parse_seed;
 use super::run_kind::RunKind;
@@ -25,7 +27,7 @@ Debug your cluster in a browser. Go back in time, inspect a server's variables, 
 that wrote it. While the page is open, the run is repeated whenever you save your code.
 
   cargo lab play                  a new scenario, with faults of your choice
-  cargo lab play --stage 4b       the same for lab 4
+  cargo lab play --stage 3e       the same with the actions of a stage
   cargo lab play 2a::re_election  the last failure of a test
   cargo lab play FILE             a scenario or a trace file
 
@@ -48,16 +50,15 @@ pub struct PlayArguments {
     /// Like --check, but give no verdict if a fault is skipped.
     #[arg(long, requires = "run", conflicts_with_all = ["servers", "seed", "port", "check"])]
     retest: bool,
-    /// The number of servers in a new scenario, up to 7.
-    #[arg(long, value_name = "N", default_value_t = 5, conflicts_with = "run")]
-    #[arg(value_parser = value_parser!(u8).range(1..=7))]
-    servers: u8,
+    /// The number of servers in a new scenario, up to 7. Default: 5, or the stage's own.
+    #[arg(long, value_name = "N", conflicts_with = "run", value_parser = value_parser!(u8).range(1..=7))]
+    servers: Option<u8>,
     /// The number of clients in a new scenario, up to 3. With clients, the servers run lab 3.
     #[arg(long, value_name = "N", conflicts_with = "run", value_parser = value_parser!(u8).range(0..=3))]
     clients: Option<u8>,
-    /// Run lab 4 in a new scenario, with the checks and the faults of this stage.
-    #[arg(long, conflicts_with_all = ["run", "servers"], ignore_case = true)]
-    #[arg(value_parser = ["4b", "4c", "4d", "4e", "4f"])]
+    /// Give a new scenario the nodes, the actions and the faults of this stage.
+    #[arg(long, conflicts_with = "run", ignore_case = true)]
+    #[arg(value_parser = PossibleValuesParser::new(StageRules::ids()))]
     stage: Option<String>,
     /// The seed. Default: that of the test's last failing run, or 1 for a new scenario.
     #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
@@ -76,11 +77,26 @@ pub struct PlayArguments {
 impl PlayArguments {
     /// The code to build for a scenario, if the page cannot rebuild it. On the page, any scenario can gain clients.
     pub fn subject(&self) -> Subject {
-        match &self.run {
-            Some(file) => Subject::of_file(Path::new(file)).max(Subject::Service),
-            None if self.stage.is_some() => Subject::Sharded,
-            None => Subject::Service,
+        let needed = match &self.run {
+            Some(file) => Subject::of_file(Path::new(file)),
+            None => Subject::of(&self.new_scenario()),
+        };
+        needed.max(Subject::of_stage(StageRules::implied(true)))
+    }
+
+    /// The text of a new scenario.
+    fn new_scenario(&self) -> String {
+        let mut text = format!("raftlab scenario 1\nseed {}\n", self.seed.unwrap_or(1));
+        if let Some(stage) = &self.stage {
+            text += &format!("stage {stage}\n");
         }
+        if let Some(servers) = self.servers.or(self.stage.is_none().then_some(5)) {
+            text += &format!("servers {servers}\n");
+        }
+        if let Some(clients) = self.clients {
+            text += &format!("clients {clients}\n");
+        }
+        text + "duration 10s\n"
     }
 
     /// The kind of the run.
@@ -89,7 +105,10 @@ impl PlayArguments {
     ///
     /// If there is no such run, or if an option does not apply to it.
     pub fn kind(&self) -> Result<RunKind, Error> {
-        let Some(name) = &self.run else { return Ok(RunKind::Scenario) };
+        let Some(name) = &self.run else {
+            Settings::read(&self.new_scenario()).map_err(|error| Error::Usage(error.message))?;
+            return Ok(RunKind::Scenario);
+        };
         let kind = RunKind::of(name)?;
         if kind == RunKind::Test {
             find_test(students::catalog()?, name)?;
@@ -139,17 +158,11 @@ pub fn play(
         (RunKind::Test, Some(id)) => test_arguments(kit, id, arguments, build)?,
         (RunKind::Trace, Some(file)) => vec![format!("--trace={file}")],
         (_, Some(file)) => vec![format!("--scenario={file}")],
-        (_, None) => {
-            let mut run = vec![format!("--servers={}", arguments.servers)];
-            run.extend(arguments.seed.map(|seed| format!("--seed={seed}")));
-            run
-        }
+        (_, None) => vec![format!("--new={}", arguments.new_scenario())],
     };
     let mut server =
         Command::new(on_demand::build(kit, "labplay", None, "the web server", "building the web server")?);
     server.args(run);
-    server.args(arguments.clients.map(|clients| format!("--clients={clients}")));
-    server.args(arguments.stage.as_ref().map(|stage| format!("--stage={stage}")));
     server.args(arguments.port.map(|port| format!("--port={port}")));
     server.args(arguments.no_open.then_some("--no-open"));
     if let Some(Runner { program, options, .. }) = &runner {

@@ -5,8 +5,10 @@ use std::io::{BufRead, BufReader};
 use std::process::{Child, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
 
+use clap::builder::PossibleValuesParser;
 use clap::{Args, value_parser};
 use labgrading::early_exit::Shortage;
+use labgrading::scenario::{StageRules, System};
 
 use super::select_run::or_students;
 use crate::build::scenario::Subject;
@@ -14,7 +16,7 @@ use crate::error::Error;
 use crate::exit::{FAILED, PASSED, UNDECIDED, WRONG_USAGE};
 use crate::kit::{Kit, busy};
 use crate::os::output::Output;
-use crate::run::scenario::{POLL_INTERVAL, Runner, SEARCH_STAGES};
+use crate::run::scenario::{POLL_INTERVAL, Runner};
 use crate::terminal::progress::Progress;
 use crate::terminal::{self, interrupt};
 use crate::threads;
@@ -24,6 +26,9 @@ pub(super) const HELP: &str = "\
 Search for a short run that breaks your code. In 2A to 2D, 3A and 3B, the search runs a small cluster \
 with up to two faults. A fault is a lost, late or duplicated message, an isolated server, a thread that stalls after \
 releasing a lock, or from 2C on, a crash. Each run then ends all faults, and checks that the cluster makes progress.
+
+In 2E, 2F and 3C to 3E, it adds one fault to a run with that stage's reads, membership changes, swaps or lock. \
+In 3E, that is a lost or late message of a client, or a client that pauses or crashes.
 
 In 4B to 4F, it runs two groups, with a migration or two conflicting transactions. The faults are at the messages of those \
 protocols: one is lost, late or duplicated, or its group restarts. From 4C on a controller can crash, and from 4E on a client.
@@ -36,12 +41,12 @@ Exit codes: 0 all runs passed; 1 a run failed, or the stage is unfinished; 4 out
 #[derive(Args, Debug)]
 pub struct SearchArguments {
     /// The stage. Default: the last one of lab 2 that your code implements.
-    #[arg(value_name = "STAGE", value_parser = SEARCH_STAGES, ignore_case = true)]
+    #[arg(value_name = "STAGE", value_parser = PossibleValuesParser::new(StageRules::ids()), ignore_case = true)]
     stage: Option<String>,
     /// The time budget.
     #[arg(long, value_name = "N", default_value_t = 60, value_parser = value_parser!(u32).range(1..))]
     seconds: u32,
-    /// The number of servers, up to 7. Lab 4's groups always have 3.
+    /// The number of servers, up to 7. 2F adds one more, and lab 4's groups always have 3.
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = value_parser!(u8).range(1..=7))]
     servers: u8,
     /// Try the election timeouts of seeds 1 to N.
@@ -58,11 +63,11 @@ pub struct SearchArguments {
 impl SearchArguments {
     /// The code that the search runs.
     pub fn subject(&self) -> Subject {
-        match self.stage.as_ref().and_then(|stage| stage.chars().next()) {
-            Some('4') => Subject::Sharded,
-            Some('3') => Subject::Service,
-            _ => Subject::Raft,
-        }
+        self.rules().map_or(Subject::default(), Subject::of_stage)
+    }
+
+    fn rules(&self) -> Option<&'static StageRules> {
+        StageRules::named(self.stage.as_ref()?)
     }
 }
 
@@ -74,7 +79,7 @@ impl SearchArguments {
 pub fn search(kit: &Kit, arguments: &SearchArguments, runner: Option<Runner>) -> Result<u8, Error> {
     let SearchArguments { stage, seconds, servers, seeds, jobs, out } = arguments;
     out.iter().try_for_each(|file| Output::Scenario.check(file.as_ref()))?;
-    if arguments.subject() == Subject::Sharded && *servers != 3 {
+    if arguments.rules().is_some_and(|stage| stage.system == System::Sharded) && *servers != 3 {
         return Err(Error::Usage("each group of lab 4 has three servers; omit --servers".into()));
     }
     let _busy = busy::announce(kit);

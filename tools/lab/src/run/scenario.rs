@@ -21,10 +21,6 @@ use crate::os::archive::{read_file, read_within};
 use crate::terminal::{self, interrupt};
 use crate::threads;
 
-/// The stages that scenarios and `cargo lab search` cover.
-pub(crate) const SEARCH_STAGES: [&str; 11] =
-    ["2a", "2b", "2c", "2d", "3a", "3b", "4b", "4c", "4d", "4e", "4f"];
-
 /// The real time limit of a run. The simulator reports an endless loop much sooner.
 const TIME_MAX: Duration = Duration::from_secs(60);
 

@@ -5,13 +5,13 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
+use labgrading::scenario::StageRules;
 use labgrading::{Catalog, Class, FailureReport, SeedRange, Test};
 use labtrace::report::SectionKind;
 
 use super::warnings::{self, NAMES, and_more, indented};
 use crate::kit::{Code, Given};
 use crate::run::grade::{Grade, Grades, is_reportable, rank};
-use crate::run::scenario::SEARCH_STAGES;
 use crate::run::status::Changes;
 use crate::students::up_to_lab;
 use crate::terminal::{BAD, DULL, GOOD, STRONG, clipped, fitted, labelled, painted, rendered};
@@ -205,7 +205,7 @@ pub(super) fn report_of(grade: &Grade, width: usize) -> String {
 
 /// The first stage whose checkpoints pass, while a randomized test has a kind of failure that the search detects.
 fn stage_to_search(grades: &Grades) -> Option<&'static str> {
-    SEARCH_STAGES.into_iter().find(|&stage| {
+    StageRules::ids().into_iter().find(|&stage| {
         let of_stage = grades.0.iter().filter(|grade| grade.test.stage() == stage);
         let (checkpoints, randomized): (Vec<&Grade>, _) =
             of_stage.partition(|grade| grade.test.is_checkpoint);

@@ -32,6 +32,6 @@ impl Lab {
 }
 
 /// The id of the lab that a stage or test id belongs to.
-pub(super) fn lab_of(id: &str) -> &str {
+pub fn lab_of(id: &str) -> &str {
     id.get(..1).unwrap_or(id)
 }

@@ -1,5 +1,7 @@
 //! Tests that scenarios print as they are written, and that a mistake is named.
 
+use labgrading::scenario::BYTES_MAX;
+
 use super::*;
 
 #[test]
@@ -29,10 +31,13 @@ at 1s release timers leader
 at 1s drop S0->S1 AppendEntries 3
 at 1s hold S1->S0 RequestVote reply 1
 at 1s deliver S0->S1 "my kind" 2
+at 1s drop original S0->S1 AppendEntries 3
+at 1s deliver copy S0->S1 AppendEntries 3
 at 1s stall S0 raft.rs:12 for 5ms
 at 1s stall S0 raft.rs:start 2 for 5ms
 at 1s stall leader Log.rs:7 2 for 1.5s
 at 2s finish
+at 2s finish with cuts
 "#;
     let service = r#"raftlab scenario 1
 seed 1
@@ -70,7 +75,14 @@ at 0s cut K0 Y.leader
 at 0s drop Z2->K0 Install reply 1
 at 0s hold K0->config PutAppend 1
 "#;
-    for text in [text, service, sharded] {
+    let optional = [
+        "2F\nservers 5\nvoters 2\nduration 1s\nlatency 1ms\nat 0s read leader\nat 0s add S2\nat 0s remove leader via S1",
+        "3D\nservers 3\nclients 1\nduration 1s\nlatency 1ms\nat 0s swap C0 \"k\" \"\" \"v\"",
+        "3E\nservers 3\nclients 2\nduration 1s\nlatency 1ms\nat 0s acquire C0\nat 0s write C0\nat 0s pause C0\n\
+         at 0s release C1\nat 0s hold C0->resource Resource 2",
+    ];
+    let optional = optional.map(|rest| format!("raftlab scenario 1\nseed 1\nstage {rest}\n"));
+    for text in [text, service, sharded].into_iter().chain(optional.iter().map(String::as_str)) {
         assert_eq!(text.parse::<Scenario>().unwrap().to_string(), text);
     }
 }
@@ -132,12 +144,31 @@ fn an_error_names_its_line_and_cause() {
         ("clients 1\nat 1s drop C1->S0 Get 1", "line 3: there is no C1; the last client is C0"),
         ("clients 1\nat 1s drop S0->C0 Get 1", "line 3: a client sends only requests"),
         ("clients 1\nat 1s submit S0 \"x\"", "line 3: with clients, use `put`"),
-        ("clients 1\nat 1s crash C0", "line 3: this needs lab 4"),
+        ("clients 1\nat 1s crash C0", "line 3: a crash of a client needs `stage 3E`"),
         ("at 1s crash X0", "line 2: there is no X0; for lab 4, add"),
         ("groups 3", "line 2: `groups` needs a line such as `stage 4b`"),
-        ("stage 4a", "line 2: expected a stage from 4B to 4F"),
+        ("stage 4a", "line 2: expected one of the stages 2a, 2b"),
         ("stage 4b\nservers 5", "line 3: lab 4 has no `servers`"),
-        ("stage 4b\nlimit 100", "line 3: snapshots need `stage 4C`"),
+        ("stage 4b\nlimit 100", "line 3: `limit` needs `stage 4C`"),
+        ("limit 100\nstage 4d", "line 2: `limit` needs `stage 4F`"),
+        ("stage 4e\nlimit 100", "line 3: `limit` needs `stage 4F`"),
+        ("stage 2c\nsnapshots 2", "line 3: `snapshots` needs `stage 2D`"),
+        ("stage 2b\nat 1s restart S0", "line 3: `restart` needs `stage 2C`"),
+        ("stage 2e\nclients 1", "line 3: stage 2E has no clients"),
+        ("stage 3e\nclients 0", "line 3: stage 3E needs at least one client"),
+        ("voters 2", "line 2: `voters` needs `stage 2F`"),
+        ("stage 2f\nvoters 6", "line 3: `voters` must be between 1 and 5"),
+        ("at 1s read S0", "line 2: `read` needs `stage 2E`"),
+        ("at 1s add S2", "line 2: `add` needs `stage 2F`"),
+        ("at 1s acquire C0", "line 2: `acquire` needs `stage 3E`"),
+        ("clients 1\nat 1s swap C0 \"k\" \"\" \"v\"", "line 3: `swap` needs `stage 3D`"),
+        ("clients 1\nat 1s append C0 \"k\"", "line 3: `append` needs a key and a value"),
+        ("clients 1\nat 1s finish with cuts", "line 3: `finish with cuts` needs `stage 2B`"),
+        ("stage 4b\nat 1s crash X leader", "line 3: X is a group; name one of its servers, such as `X0`"),
+        ("stage 4b\nat 1s isolate y", "line 3: Y is a group"),
+        ("stage 4b\nat 1s cut X Y", "line 3: X is a group"),
+        ("stage 4b\nat 1s crash config", "line 3: the kit simulates `config`"),
+        ("stage 4b\nat 1s crash all", "line 3: expected a server, such as `X0` or `X.leader`"),
         ("stage 4b\nshards XY", "line 3: expected the owners of the 8 shards"),
         ("stage 4b\nshards XXXXYYYZ", "line 3: there is no group Z"),
         ("stage 4b\nat 1s change K0 Z", "line 3: there is no Z.leader; add the line `groups 3`"),
@@ -145,7 +176,7 @@ fn an_error_names_its_line_and_cause() {
         ("stage 4b\nat 1s crash X3", "line 3: there is no X3; its group's last server is X2"),
         ("stage 4b\nat 1s crash K0", "line 3: a crash of a controller needs `stage 4C`"),
         ("stage 4d\nat 1s crash C0", "line 3: a crash of a client needs `stage 4E`"),
-        ("stage 4e\nat 1s change K0 X", "line 3: a controller beside transactions needs `stage 4F`"),
+        ("stage 4e\nat 1s change K0 X", "line 3: `change` needs `stage 4F`"),
         ("stage 4c\nat 1s transact C0 get \"k\"", "line 3: a transaction needs `stage 4D`"),
         ("stage 4d\nat 1s put C0 \"k\" \"v\"", "line 3: from 4D on, the kit chooses the values"),
         ("stage 4b\nat 1s drop it", "line 3: `it` needs a trigger"),

@@ -6,8 +6,10 @@
 //! Worker processes run the scenarios. They start in a fixed order and the earliest failure wins, so the result
 //! does not depend on the number of workers.
 
+mod optional;
 mod parallel;
 mod report;
+mod script;
 mod sharded;
 mod space;
 mod worker;
@@ -21,24 +23,32 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use labgrading::early_exit::Shortage;
+use labgrading::scenario::{Feature, StageRules, System};
 use labgrading::{Class, parallelism};
 use labtrace::Verdict;
 
 use self::report::FAULTS;
+use self::script::{DURATION, Stage};
 use self::space::{Candidate, Fault, Kind, Pass, passes};
 pub use self::worker::serve_search;
 use self::worker::{NoReply, Workers};
-use self::workloads::{DURATION, Stage, Workload};
+use self::workloads::Workload;
 use crate::events::Wanted;
 use crate::support::Support;
 
 /// The number of runs between progress reports.
 const PROGRESS_EVERY: usize = 100;
 
+#[cfg(feature = "kv")]
+const HAS_READ_ONLY_REQUESTS: bool = labkv::HAS_READ_INDEX;
+#[cfg(not(feature = "kv"))]
+const HAS_READ_ONLY_REQUESTS: bool = false;
+
 /// The parameters of a search, which `cargo lab search --help` describes.
 #[derive(Args, Debug)]
 #[group(skip)]
 pub struct Search {
+    #[arg(value_parser = |id: &str| StageRules::named(id).ok_or("it has no scenarios"))]
     stage: Option<Stage>,
     #[arg(long)]
     servers: usize,
@@ -107,12 +117,13 @@ impl Search {
                 NoReply::Error(error) => Err(error),
             })
         };
+        let core = |id| StageRules::named(id).expect("the table has the core stages");
         match self.stage {
             Some(stage) => explore(stage),
-            None if !support.submit => explore(Stage::Elections),
-            None if !support.restart => explore(Stage::Commands),
-            None => match explore(Stage::Snapshots)? {
-                Conclusion { ending: Ending::Unfinished, .. } => explore(Stage::Crashes),
+            None if !support.submit => explore(core("2a")),
+            None if !support.restart => explore(core("2b")),
+            None => match explore(core("2d"))? {
+                Conclusion { ending: Ending::Unfinished, .. } => explore(core("2c")),
                 conclusion => Ok(conclusion),
             },
         }
@@ -237,7 +248,10 @@ impl Explorer<'_> {
         workload: Workload,
         kind: Kind,
     ) -> Result<BTreeSet<(Duration, Fault)>, NoReply> {
-        let wanted = Wanted { until: workload.faults_until(self.stage), for_stalls: kind == Kind::Stall };
+        let wanted = Wanted {
+            until: workload.faults_until(&candidate.baseline.settings),
+            for_stalls: kind == Kind::Stall,
+        };
         let sites = self.workers.run(candidate, self.support, wanted)?.sites;
         Ok(candidate.further_faults(&sites, self.stage, workload, kind))
     }
@@ -262,10 +276,16 @@ impl Explorer<'_> {
     fn obstacle(&self, has_leader: bool) -> Option<&'static str> {
         if !has_leader {
             Some("there is no stable leader even without faults; run cargo lab test 2a")
-        } else if self.stage >= Stage::Commands && !self.support.submit {
+        } else if (self.stage.has(Feature::Commands) || self.stage.system != System::Raft)
+            && !self.support.submit
+        {
             Some("a command reaches a `todo!`; run cargo lab test 2b")
-        } else if self.stage >= Stage::Crashes && !self.support.restart {
+        } else if self.stage.has(Feature::Restarts) && !self.support.restart {
             Some("the servers save nothing; run cargo lab test 2c")
+        } else if self.stage.has(Feature::ReadIndex) && !labraft::HAS_READ_INDEX {
+            Some("there is no `read_index`; run cargo lab test 2e")
+        } else if self.stage.has(Feature::ReadOnlyRequests) && !HAS_READ_ONLY_REQUESTS {
+            Some("a get does not call `read_index`; run cargo lab test 3c")
         } else {
             None
         }
@@ -281,7 +301,7 @@ impl Explorer<'_> {
         tallies: &[Tally],
     ) -> Result<Conclusion, NoReply> {
         (self.progress)("confirming a failure".into());
-        candidate.baseline.duration =
+        candidate.baseline.settings.duration =
             DURATION.min(Duration::from_secs(failure.at_us.div_ceil(1_000_000) + 1));
         let at_first = FAULTS[candidate.faults.len()];
         let run = |candidate: &Candidate| {
@@ -330,9 +350,10 @@ impl Explorer<'_> {
         let skipped = String::from_iter(
             skipped.map(|pass| format!("all runs with {}\n            ", report::name_pass(pass))),
         );
-        let others = match self.stage.in_lab_4() {
-            Some(_) => "other pairs of faults, stalls, faults within a group",
-            None => "stalls together with other faults",
+        let others = match self.stage.system {
+            System::Sharded => "other pairs of faults, stalls, faults within a group",
+            System::Lock => "stalls, clock drift, faults of the servers",
+            _ => "stalls together with other faults",
         };
         let untested = format!("  untested  {skipped}longer runs, more faults, {others}");
         Conclusion {
@@ -348,10 +369,10 @@ impl Explorer<'_> {
         format!(
             "  bounds    stage {}, {}, {}\n  runs      {}",
             self.stage,
-            if self.stage.in_lab_4().is_some() {
-                count(2, "group")
-            } else {
-                count(self.search.servers, "server")
+            match self.stage.system {
+                System::Sharded => count(2, "group"),
+                _ if self.stage.has(Feature::Membership) => count(self.search.servers.min(6), "voter"),
+                _ => count(self.search.servers, "server"),
             },
             count(self.search.seeds as usize, "seed"),
             Vec::from_iter(runs).join("\n            ")

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use labgrading::scenario::GROUPS;
 use labtrace::{Verdict, micros};
 
 use super::space::{Candidate, Kind, Pass};
 use super::workloads::{ClusterWorkload, Workload};
-use crate::nodes::{GROUPS, Target};
+use crate::nodes::Target;
 use crate::outcome::Outcome;
-use crate::scenario::{Action, MessageId, Point, Step, Trigger, Verb};
+use crate::scenario::{Action, LockUse, Membership, MessageId, Point, Step, Trigger, Verb};
 
 /// A number of faults, in words.
 pub(super) const FAULTS: [&str; 3] = ["no faults", "one fault", "two faults"];
@@ -20,7 +21,8 @@ pub(super) fn name_pass((workload, kinds): Pass) -> String {
         Workload::Cluster(ClusterWorkload::Steady) => return faults.into(),
         Workload::Cluster(ClusterWorkload::Failover) => "failover",
         Workload::Cluster(ClusterWorkload::PowerFailure) => "a power failure",
-        Workload::Sharded(_, workload) => workload.name(),
+        Workload::Cluster(ClusterWorkload::Optional(workload)) => workload.name(),
+        Workload::Sharded(workload) => workload.name(),
     };
     if kinds.is_empty() { event.into() } else { format!("{event} and {faults}") }
 }
@@ -45,6 +47,16 @@ pub(super) fn describe(
             Action::Submit(_, command) => {
                 format!("The leader, S{}, is given the command {command:?}.", outcome.servers[0])
             }
+            Action::Read(server) => format!("{server} is asked for a read index."),
+            Action::Reconfigure(_, change, server) => {
+                let verb = if *change == Membership::Add { "add" } else { "remove" };
+                format!("The leader, S{}, is asked to {verb} {server}.", outcome.leader?)
+            }
+            Action::UseLock(client, LockUse::Write) => format!("C{client} is given a write to the resource."),
+            Action::UseLock(client, _) => format!("C{client} is given {}().", step.action.verb()),
+            Action::Pause(client) if step.trigger.is_some() => format!("{client} is paused."),
+            Action::Pause(client) => format!("Fault: {client} is paused."),
+            Action::Resume(client) => format!("{client} resumes."),
             Action::Drop(message) => format!("Fault: {} is lost.", name(message)),
             Action::Hold(message) => format!("Fault: {} is delayed.", name(message)),
             Action::Duplicate(message) => format!("Fault: {} is duplicated.", name(message)),

@@ -3,20 +3,19 @@
 
 use std::time::Duration;
 
-use super::workloads::{DURATION, MS};
+use labgrading::scenario::{Feature, GROUP_SIZE, Settings};
+
+use super::script::{MS, Script, Stage};
 use crate::events::ProtocolSite;
-use crate::nodes::{GROUP_SIZE, Target};
+use crate::nodes::Target;
 use crate::scenario::{Action, Operation, Scenario, Step, Trigger, Verb};
-use crate::sharding::{ProtocolMessage, ShardStage, Sharding};
+use crate::sharding::ProtocolMessage;
 
 const X: usize = 0;
 const Y: usize = 1;
 
 /// The shards that have the keys `k0` and `k7`. The steps of other shards are alike, and get no faults.
 const SHARDS_IN_USE: [usize; 2] = [0, 7];
-
-/// Small enough for a snapshot after each entry or two.
-const SNAPSHOT_LIMIT: usize = 64;
 
 /// How long before the next calls a late message arrives.
 const ARRIVAL: Duration = Duration::from_millis(30);
@@ -37,9 +36,6 @@ pub(super) enum ShardWorkload {
     OtherParticipant,
 }
 
-/// Calls, by their milliseconds. A late message arrives just before one of these times.
-type Script = Vec<(u32, Vec<Action>)>;
-
 impl ShardWorkload {
     pub(super) fn name(self) -> &'static str {
         match self {
@@ -52,9 +48,9 @@ impl ShardWorkload {
         }
     }
 
-    pub(super) fn scenario(self, stage: ShardStage, seed: u64) -> Scenario {
+    pub(super) fn scenario(self, settings: Settings) -> Scenario {
         let mut steps = Vec::new();
-        for (time, actions) in self.script(stage) {
+        for (time, actions) in self.script(settings.rules()) {
             steps.extend(actions.into_iter().map(|action| Step::new(time * MS, action)));
         }
         // Any balanced division moves exactly the shard that is alone.
@@ -64,22 +60,11 @@ impl ShardWorkload {
             ShardWorkload::Conflict | ShardWorkload::Reader => "XXXXYYYY",
             ShardWorkload::OtherParticipant => "XYYYYYYY",
         };
-        // The tests of 4D and 4E take none.
-        let has_snapshots = matches!(stage, ShardStage::Controllers | ShardStage::MovingTransactions);
-        Scenario {
-            seed,
-            servers: 2 * GROUP_SIZE,
-            clients: 2,
-            duration: DURATION,
-            latency: 2 * MS,
-            limit: has_snapshots.then_some(SNAPSHOT_LIMIT),
-            sharding: Some(Sharding { stage, owners: owners.into() }),
-            steps,
-            ..Scenario::default()
-        }
+        Scenario { settings: Settings { latency: 2 * MS, owners: owners.into(), ..settings }, steps }
     }
 
-    fn script(self, stage: ShardStage) -> Script {
+    /// A late message arrives just before one of its times.
+    fn script(self, stage: Stage) -> Script {
         use Operation::{AppendUnique, Expect, Get};
         let append = |client, key: &str| Action::Invoke(client, key.into(), AppendUnique);
         let get = |client, key: &str| Action::Invoke(client, key.into(), Get);
@@ -95,7 +80,7 @@ impl ShardWorkload {
         // No key ever has this value.
         let mismatch = |client| transact(client, &[("k0", AppendUnique), ("k7", Expect("x".into()))]);
         // From 4C on, the next change is another controller's, which may find the first unfinished.
-        let other = usize::from(stage >= ShardStage::Controllers);
+        let other = usize::from(stage.has(Feature::ControllerCrashes));
         // A lost message is retried after 500 ms, and thus after the next call.
         match self {
             ShardWorkload::Migration => vec![
@@ -150,7 +135,7 @@ impl ShardWorkload {
     }
 
     /// The faults that can strike at a message.
-    pub(super) fn faults_at(self, stage: ShardStage, site: &ProtocolSite) -> Vec<ShardFault> {
+    pub(super) fn faults_at(self, stage: Stage, site: &ProtocolSite) -> Vec<ShardFault> {
         let ProtocolSite { message, group, sent, armed } = *site;
         if message.shard.is_some_and(|shard| !SHARDS_IN_USE.contains(&shard)) {
             return Vec::new();
@@ -164,11 +149,11 @@ impl ShardWorkload {
                 effects.push(Effect::Duplicate(arrival));
             }
         }
-        let crashes_from = match message.caller {
-            Target::Controller(_) => ShardStage::Controllers,
-            _ => ShardStage::Recovery,
+        let crashes = match message.caller {
+            Target::Controller(_) => Feature::ControllerCrashes,
+            _ => Feature::ClientCrashes,
         };
-        if stage >= crashes_from {
+        if stage.has(crashes) {
             effects.push(Effect::RestartCaller);
         }
         if message.is_reply

@@ -4,20 +4,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display, Formatter};
 use std::time::Duration;
 
+use labgrading::scenario::{Feature, System};
 use labraft::ServerId;
 
+use super::optional::OptionalWorkload;
+use super::script::{MS, Stage};
 use super::sharded::{ShardFault, ShardWorkload};
-use super::workloads::{ClusterWorkload, MS, Stage, Workload};
+use super::workloads::{ClusterWorkload, Workload};
 use crate::events::Site;
 use crate::nodes::Target;
 use crate::parse::STALL;
 use crate::scenario::{Action, MessageId, Point, Scenario, Step, Trigger, Unlock};
-use crate::sharding::ShardStage;
 use crate::support::Support;
 
 /// The leadership for which a server is isolated, or a client's message delayed. It is long enough to miss two
 /// commands, and thus a snapshot.
 const OUTAGE: Duration = Duration::from_millis(100);
+
+/// A message of the lock is late by most of a lease, or by more than one.
+const LEASE_DELAYS: [Duration; 2] = [Duration::from_millis(1_500), Duration::from_millis(2_600)];
 
 /// A stall can outlast this many of its server's saves. The service's runs are longer, so it gets fewer.
 const SAVES_PER_STALL: usize = 4;
@@ -30,6 +35,8 @@ pub(super) enum Kind {
     External,
     /// A fault of a client's message, or of the server that has just replied.
     Client,
+    /// A lock's swap or its reply is lost or late, or the client that sends it pauses or crashes.
+    Lease,
     /// A thread stalls after an unlock.
     Stall,
     /// Any fault at a message of a migration or a commit.
@@ -66,38 +73,50 @@ pub(super) fn passes(stage: Stage, servers: usize) -> Vec<Pass> {
         (Failover, &[Stall]),
         (Steady, &[Client, Client]),
     ];
-    if let Some(stage) = stage.in_lab_4() {
+    if stage.system == System::Sharded {
         return sharded_passes(stage);
     }
-    let all = if stage < Stage::Service { RAFT } else { SERVICE };
+    if let Some(workload) = OptionalWorkload::of(stage) {
+        // The faults of the store below a lock are those of 3D, and its runs are long.
+        let kinds: &[&[Kind]] = match workload {
+            OptionalWorkload::Lock => &[&[], &[Kind::Lease]],
+            _ => &[&[], &[External], &[Stall]],
+        };
+        return kinds
+            .iter()
+            .map(|&kinds| (Workload::Cluster(ClusterWorkload::Optional(workload)), kinds))
+            .collect();
+    }
+    let all = if stage.system == System::Raft { RAFT } else { SERVICE };
     // A failover needs a majority without the leader.
     let possible = all.iter().filter(|&&(workload, _)| workload != Failover || servers >= 3);
     possible.map(|&(workload, kinds)| (Workload::Cluster(workload), kinds)).collect()
 }
 
-fn sharded_passes(stage: ShardStage) -> Vec<Pass> {
-    let workloads: &[ShardWorkload] = match stage {
-        ShardStage::Migrations | ShardStage::Controllers => {
-            &[ShardWorkload::Migration, ShardWorkload::Return]
-        }
-        ShardStage::Transactions | ShardStage::Recovery => &[ShardWorkload::Conflict, ShardWorkload::Reader],
-        ShardStage::MovingTransactions => {
-            &[ShardWorkload::MovingParticipant, ShardWorkload::OtherParticipant]
-        }
+fn sharded_passes(stage: Stage) -> Vec<Pass> {
+    let workloads = match (stage.has(Feature::Migrations), stage.has(Feature::Transactions)) {
+        (true, true) => [ShardWorkload::MovingParticipant, ShardWorkload::OtherParticipant],
+        (true, false) => [ShardWorkload::Migration, ShardWorkload::Return],
+        (false, _) => [ShardWorkload::Conflict, ShardWorkload::Reader],
     };
     let mut passes: Vec<Pass> = Vec::new();
-    for &workload in workloads {
-        passes.push((Workload::Sharded(stage, workload), &[]));
-        passes.push((Workload::Sharded(stage, workload), &[Kind::Protocol]));
+    for workload in workloads {
+        passes.push((Workload::Sharded(workload), &[]));
+        passes.push((Workload::Sharded(workload), &[Kind::Protocol]));
     }
-    passes.push((Workload::Sharded(stage, workloads[0]), &[Kind::Interruption, Kind::Interruption]));
+    passes.push((Workload::Sharded(workloads[0]), &[Kind::Interruption, Kind::Interruption]));
     passes
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Fault {
     Lose(MessageId),
+    /// A message between servers arrives once its receiver has changed state.
     Delay(MessageId),
+    /// A client's message arrives after this much leadership.
+    DelayBy(MessageId, Duration),
+    /// A client of the lock pauses for that long, or else crashes and restarts.
+    Interrupt(Target, Option<Duration>),
     Duplicate(MessageId),
     Isolate(ServerId),
     Restart(ServerId, Option<Point>),
@@ -154,33 +173,37 @@ impl Candidate {
         if kind == Kind::Stall {
             return stalls(
                 sites,
-                if stage < Stage::Service { SAVES_PER_STALL } else { SAVES_PER_SERVICE_STALL },
+                if stage.system == System::Raft { SAVES_PER_STALL } else { SAVES_PER_SERVICE_STALL },
             );
         }
         let mut faults = BTreeSet::new();
         for &(at, ref site) in sites {
             match *site {
                 Site::Protocol(ref site) => {
-                    let Workload::Sharded(stage, workload) = workload else { continue };
+                    let Workload::Sharded(workload) = workload else { continue };
                     let all = workload.faults_at(stage, site).into_iter();
                     let chosen = all.filter(|fault| kind == Kind::Protocol || fault.is_interruption());
                     faults.extend(chosen.map(|fault| (at, Fault::Sharded(fault))));
+                }
+                Site::Sent(ref message) if kind == Kind::Lease => {
+                    faults.extend(lease_faults(message).into_iter().map(|fault| (after(at), fault)));
                 }
                 Site::Sent(ref message) if message.is_clients() || kind == Kind::External => {
                     faults.extend(self.faults_after(message).into_iter().map(|fault| (after(at), fault)));
                     // A server that fails to save has no other site.
                     if let (Target::Server(from), Target::Server(_)) = (message.from, message.to)
-                        && stage >= Stage::Crashes
+                        && stage.has(Feature::Restarts)
                         && workload == Workload::Cluster(ClusterWorkload::Failover)
                     {
                         faults.insert((after(at), Fault::Restart(from, None)));
                     }
                 }
-                Site::Saved(server) if stage >= Stage::Crashes && kind == Kind::External => faults.extend([
-                    (before(at), Fault::Restart(server, Some(Point::BeforeSave))),
-                    (before(at), Fault::Restart(server, Some(Point::AfterSave))),
-                    (after(at), Fault::Restart(server, None)),
-                ]),
+                Site::Saved(server) if stage.has(Feature::Restarts) && kind == Kind::External => faults
+                    .extend([
+                        (before(at), Fault::Restart(server, Some(Point::BeforeSave))),
+                        (before(at), Fault::Restart(server, Some(Point::AfterSave))),
+                        (after(at), Fault::Restart(server, None)),
+                    ]),
                 _ => {}
             }
         }
@@ -199,7 +222,11 @@ impl Candidate {
             _ => Vec::new(),
         };
         if !self.intercepts(message) {
-            faults.extend([Fault::Lose, Fault::Delay].map(|fault| fault(message.clone())));
+            faults.push(Fault::Lose(message.clone()));
+            faults.push(match message.is_clients() {
+                true => Fault::DelayBy(message.clone(), OUTAGE),
+                false => Fault::Delay(message.clone()),
+            });
             // A caller never sees a second reply.
             if !message.is_reply {
                 faults.push(Fault::Duplicate(message.clone()));
@@ -216,19 +243,23 @@ impl Candidate {
 
     pub(super) fn with(&self, at: Duration, fault: Fault, support: Support) -> Candidate {
         let now = |action| Step::new(at, action);
-        let later = |action| Step { trigger: Some(Trigger::Leadership(OUTAGE)), ..now(action) };
+        let later = |span, action| Step { trigger: Some(Trigger::Leadership(span)), ..now(action) };
         // A late message matters once its receiver has changed state. Before 2C, only its messages hint at that.
         let change = if support.restart { Point::AfterSave } else { Point::AfterSend };
         let deliver_late = |message: MessageId| Step {
             trigger: Some(Trigger::Server(message.to, change)),
-            ..Step::new(at + self.baseline.latency, Action::Deliver(message))
+            ..Step::new(at + self.baseline.settings.latency, Action::Deliver(message))
         };
         let steps = match fault.clone() {
             Fault::Sharded(fault) => fault.steps(),
             Fault::Lose(message) => vec![now(Action::Drop(message))],
-            Fault::Delay(message) if message.is_clients() => {
-                vec![now(Action::Hold(message.clone())), later(Action::Deliver(message))]
+            Fault::DelayBy(message, span) => {
+                vec![now(Action::Hold(message.clone())), later(span, Action::Deliver(message))]
             }
+            Fault::Interrupt(client, Some(span)) => {
+                vec![now(Action::Pause(client)), later(span, Action::Resume(client))]
+            }
+            Fault::Interrupt(client, None) => vec![now(Action::Restart(client))],
             Fault::Replay(message) => vec![now(Action::Duplicate(message))],
             Fault::Stall(server, unlock, span) => {
                 vec![now(Action::Stall(Target::Server(server), unlock, span))]
@@ -240,7 +271,7 @@ impl Candidate {
                 let is_second = self.steps().any(|step| matches!(step.action, Action::Isolate(_)));
                 let mut steps = Vec::from_iter(is_second.then(|| now(Action::HealAll)));
                 steps.push(now(Action::Isolate(Target::Server(server))));
-                steps.push(later(Action::HealAll));
+                steps.push(later(OUTAGE, Action::HealAll));
                 steps
             }
             Fault::Restart(server, point) => {
@@ -255,6 +286,20 @@ impl Candidate {
         next.faults.push(steps);
         next
     }
+}
+
+/// A lock changes the store only by writes, so its gets have no faults.
+fn lease_faults(message: &MessageId) -> Vec<Fault> {
+    if !message.is_clients() || message.kind == "Get" {
+        return Vec::new();
+    }
+    let mut faults = vec![Fault::Lose(message.clone())];
+    faults.extend(LEASE_DELAYS.map(|span| Fault::DelayBy(message.clone(), span)));
+    if !message.is_reply {
+        faults.push(Fault::Interrupt(message.from, Some(LEASE_DELAYS[1])));
+        faults.push(Fault::Interrupt(message.from, None));
+    }
+    faults
 }
 
 /// The stalls that last until the server has handled its next message, or has made one of its next `saves`.
@@ -333,19 +378,35 @@ impl Display for Candidate {
 
 #[cfg(test)]
 mod tests {
-    use clap::ValueEnum;
+    use labgrading::scenario::{Feature, STAGES};
 
-    use super::{Stage, passes};
+    use super::passes;
+    use crate::scenario::{Action, Scenario};
     use crate::search::report::FAULTS;
 
     #[test]
     fn the_readme_gives_the_largest_number_of_faults() {
-        let readme = include_str!("../../../../README.md");
-        for &stage in Stage::value_variants() {
-            let most =
-                passes(stage, 3).into_iter().map(|(_, kinds)| kinds.len()).max().expect("there are passes");
-            let phrase = format!("a failing run with at most {}", FAULTS[most]);
-            assert!(readme.contains(&phrase), "for {stage}, README.md should say: {phrase}");
+        let all = STAGES.iter().flat_map(|stage| passes(stage, 3));
+        let most = all.map(|(_, kinds)| kinds.len()).max().expect("there are passes");
+        let phrase = format!("a failing run with at most {}", FAULTS[most]);
+        assert!(include_str!("../../../../README.md").contains(&phrase), "README.md should say: {phrase}");
+    }
+
+    #[test]
+    fn every_workload_suits_its_stage_and_is_safe_for_leases_and_plain_raft() {
+        for stage in STAGES {
+            let leases = [Feature::ReadIndex, Feature::Gets, Feature::Locking];
+            let may_have_leases = leases.iter().any(|&feature| stage.has(feature));
+            for servers in 1..=7 {
+                for (workload, _) in passes(stage, servers) {
+                    let scenario: Scenario =
+                        workload.scenario(stage, servers, 1).to_string().parse().unwrap();
+                    for step in scenario.steps {
+                        assert_ne!(step.action, Action::FinishWithCuts);
+                        assert!(!(may_have_leases && step.action.moves_a_clock()), "{stage}: {step}");
+                    }
+                }
+            }
         }
     }
 }

@@ -11,8 +11,8 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::SearchError;
+use super::script::DURATION;
 use super::space::Candidate;
-use super::workloads::DURATION;
 use crate::events::{Site, Wanted};
 use crate::outcome::Outcome;
 use crate::runner::{Execution, Runner};
@@ -90,7 +90,7 @@ impl Workers {
             if attempt == Attempt::Alone {
                 self.end_idle();
             }
-            self.call(&request, candidate.baseline.seed)
+            self.call(&request, candidate.baseline.settings.seed)
         };
         early_exit::run_or_repeat_alone(run, Result::is_ok)
     }

@@ -7,62 +7,67 @@ use harness_core::{Context, node_of};
 use harness_raft::Cluster;
 use harness_shard::{Decisions, ScenarioStore, Setup, X, Y, Z, append, expect, get};
 use labcheck::KvInput;
+use labgrading::scenario::{Feature, SHARDS, Settings};
+use labrpc::World;
 use labshard::GroupId;
 
 use crate::events::Events;
-use crate::nodes::CONTROLLERS;
+use crate::nodes::{CONTROLLERS, Layout};
+use crate::outcome::Skip;
 use crate::protocol::Protocol;
-use crate::scenario::{Action, Operation, Scenario};
-use crate::sharding::{SHARDS, ShardStage, Sharding};
+use crate::scenario::{Action, Operation};
 use crate::system::{System, poll};
 
 const GROUPS: &[GroupId] = &[X, Y, Z];
 
 const _: () = assert!(SHARDS == labshard::SHARDS);
 
-pub(crate) struct Sharded(ScenarioStore);
+pub(super) struct Sharded {
+    store: ScenarioStore,
+    world: World,
+}
 
 impl Sharded {
     /// Returns once the first configuration is installed.
-    pub(crate) fn start(
-        context: &Context,
-        scenario: &Scenario,
-        sharding: &Sharding,
-        events: Rc<Events>,
-    ) -> Sharded {
-        let decisions = match sharding.stage {
-            ShardStage::Migrations | ShardStage::Controllers => None,
-            ShardStage::Transactions => Some(Decisions::Optional),
-            ShardStage::Recovery | ShardStage::MovingTransactions => Some(Decisions::Recorded),
-        };
-        let setup = Setup { limit: scenario.limit, ..Setup::of(&GROUPS[..scenario.layout().groups()]) };
-        events.protocol.replace(Some(Protocol::new(scenario.layout(), harness_shard::decoder::decode)));
-        let mut store = ScenarioStore::start(context, setup, decisions, events);
-        store.open(scenario.clients, CONTROLLERS, &sharding.owners);
+    pub(super) fn start(context: &Context, settings: &Settings, events: Rc<Events>) -> Sharded {
+        let rules = settings.rules();
+        // Only a recorded decision outlives its coordinator.
+        let decisions =
+            if rules.has(Feature::ClientCrashes) { Decisions::Recorded } else { Decisions::Optional };
+        let layout = Layout::of(settings);
+        let setup = Setup { limit: settings.limit, ..Setup::of(&GROUPS[..layout.groups()]) };
+        events.protocol.replace(Some(Protocol::new(layout, harness_shard::decoder::decode)));
+        let mut store = ScenarioStore::start(
+            context,
+            setup,
+            rules.has(Feature::Transactions).then_some(decisions),
+            events,
+        );
+        store.open(settings.clients, CONTROLLERS, &settings.owners);
         // A group without a shard must have its leader too, before the scenario's clock starts.
         for &group in setup.groups {
             if poll(&mut store.group(group)).is_none() {
                 store.group(group).check_one_leader();
             }
         }
-        Sharded(store)
+        Sharded { store, world: context.world().clone() }
     }
 }
 
 impl System for Sharded {
     fn cluster(&mut self, group: usize) -> Box<dyn DerefMut<Target = Cluster> + '_> {
-        Box::new(self.0.group(GROUPS[group]))
+        Box::new(self.store.group(GROUPS[group]))
     }
 
-    fn act_on_caller(&mut self, action: &Action<usize>) {
-        let store = &mut self.0;
+    fn perform(&mut self, action: &Action<usize>) -> Result<(), Skip> {
+        let store = &mut self.store;
         match *action {
             Action::Invoke(client, ref key, ref operation) => {
                 let input = match operation.clone() {
                     Operation::Put(value) => KvInput::Put(value),
                     Operation::Append(value) => KvInput::Append(value),
                     Operation::AppendUnique => KvInput::Append(store.unique_value(client)),
-                    Operation::Get | Operation::Expect(_) => KvInput::Get,
+                    _ => KvInput::Get,
                 };
                 store.invoke(client, key, input);
             }
@@ -81,19 +86,22 @@ impl System for Sharded {
             Action::Recover(controller) => store.recover(controller),
             Action::Crash(caller) => store.crash(node_of(caller)),
             Action::Restart(caller) => store.restart(node_of(caller)),
-            _ => unreachable!("no other action concerns only a client or a controller"),
+            Action::Pause(caller) => self.world.pause(node_of(caller)),
+            Action::Resume(caller) => self.world.resume(node_of(caller)),
+            _ => unreachable!("the parser has refused any other action"),
         }
+        Ok(())
     }
 
-    fn check_so_far(&mut self) {
-        self.0.check_history();
+    fn tick(&mut self) {
+        self.store.check_history();
     }
 
     fn check_progress(&mut self) {
-        self.0.check_progress();
+        self.store.check_progress();
     }
 
     fn check_at_end(&mut self) {
-        self.0.check_history();
+        self.store.check_history();
     }
 }

@@ -1,12 +1,12 @@
 //! What to say after a stage, and at the end of the course.
 
+use labgrading::scenario::StageRules;
 use labgrading::{END_OF_CORE, Stage, Test};
 
 use super::ranking::last_working_task;
 use super::version::Git;
 use super::{Position, Work};
 use crate::kit::prerequisites::builds_on;
-use crate::run::scenario::SEARCH_STAGES;
 use crate::run::status::Status;
 
 /// The number of seeds needed to expose most rare failures.
@@ -55,8 +55,9 @@ impl<'a> Work<'a> {
         if self.version.answers.contains(id) {
             text += &format!("Compare it with the model solution:\n      cargo lab answer {id}\n");
         }
-        if SEARCH_STAGES.contains(&id.as_str()) && stage.lab() == "2" {
-            text += &format!("Watch your cluster in a browser:\n      cargo lab play{suffix}\n");
+        if StageRules::named(id).is_some() && stage.lab() == "2" {
+            let option = if stage.is_optional { format!(" --stage {id}") } else { String::new() };
+            text += &format!("Watch your cluster in a browser:\n      cargo lab play{option}{suffix}\n");
         }
         // The end of the route has the same offer.
         if !matches!(self.position(), Position::Finished) && !self.catalog.is_optional_lab(stage.lab()) {

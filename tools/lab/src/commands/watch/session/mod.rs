@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::mem;
 
 use crossterm::event::KeyCode;
+use labgrading::scenario::StageRules;
 use labgrading::{Catalog, Stage, Test};
 
 use super::guide::Guide;
@@ -14,7 +15,6 @@ use crate::kit::Kit;
 use crate::kit::chapters::{self, Passage, Purpose};
 use crate::run::compile_error;
 use crate::run::next_step::{failure, teaches};
-use crate::run::scenario::SEARCH_STAGES;
 use crate::show::dashboard::{self, Dashboard};
 use crate::show::{WatchBody, WatchScreen};
 use crate::terminal::{self, Size};
@@ -245,9 +245,9 @@ impl<'a> Session<'a> {
             }
             'd' if has_failed => self.start("play", &test.id)?,
             'd' => Pane::Text("There is no failing run to debug.".into()),
-            's' if !SEARCH_STAGES.contains(&test.stage()) => Pane::Text(format!(
+            's' if StageRules::named(test.stage()).is_none() => Pane::Text(format!(
                 "The search covers only these stages: {}.",
-                SEARCH_STAGES.join(", ").to_uppercase()
+                StageRules::ids().join(", ").to_uppercase()
             )),
             's' if self.screen.focus.is_some() && !has_failed => {
                 Pane::Text(format!("{} has not failed, so there is nothing to search for yet.", test.id))
@@ -305,7 +305,7 @@ impl<'a> Session<'a> {
 
     /// The keys that can work in the stage on the screen.
     fn keys(&self) -> String {
-        let can_search = self.position().is_some_and(|test| SEARCH_STAGES.contains(&test.stage()));
+        let can_search = self.position().is_some_and(|test| StageRules::named(test.stage()).is_some());
         let search = if can_search { "  s search" } else { "" };
         let course = match self.guide.work().stage_to_set_aside() {
             Some(_) => "  n set aside",
