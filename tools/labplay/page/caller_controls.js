@@ -1,4 +1,4 @@
-// The buttons for a client or a controller of lab 4. A stage offers only the calls and the faults that its chapter has.
+// The buttons for a client or a controller. The table of stages says which calls and faults a scenario has.
 import { button, html } from "../../lab/src/picture/page/dom.js";
 import { playWords } from "./words.js";
 /** @import { Client } from "../../lab/src/picture/page/model/clients.js" */
@@ -17,32 +17,37 @@ export class CallerControls {
 
   /**
    * @param {Client} caller
-   * @param {string} stage Such as `4E`.
+   * @param {(feature: string) => boolean} has
    * @param {string[]} groups
    */
-  rows(caller, stage, groups) {
+  rows(caller, has, groups) {
     const { name, status } = caller;
     const { controls } = this;
     const isDown = status === "crashed";
-    const hasMigrations = stage !== "4D" && stage !== "4E";
-    if (isController(caller) && !(hasMigrations && (stage > "4B" || name === "K0"))) return [html("p", { class: "hint" }, playWords.idleController)];
-    const calls = isController(caller) ? this.changes(name, stage, groups) : stage >= "4D" ? this.transactions(name) : "";
-    const mayCrash = stage >= (isController(caller) ? "4C" : "4E");
-    return [isDown ? "" : calls, html("div", { class: "row" },
+    const mayCrash = has(isController(caller) ? "controller_crashes" : "client_crashes");
+    if (isController(caller) && !(has("migrations") && (mayCrash || name === "K0"))) return [html("p", { class: "hint" }, playWords.idleController)];
+    const calls = isController(caller) ? this.changes(name, mayCrash, groups) : has("transactions") ? this.transactions(name) : has("locking") ? this.lock(name) : "";
+    return [isDown ? "" : calls, !has("client_pauses") ? "" : html("div", { class: "row" },
       !mayCrash ? "" : isDown ? controls.fault(name, playWords.restart, "restart", "c") : controls.fault(name, playWords.crash, "crash", "c"),
       status === "paused" ? controls.fault(name, playWords.resume, "resume", "p") : controls.fault(name, playWords.pause, "pause", "p", isDown))];
   }
 
+  /** @param {string} name */
+  lock(name) {
+    return html("div", { class: "row" }, .../** @type {const} */ (["acquire", "write", "release"]).map((verb) =>
+      this.controls.button(playWords[verb], `${verb} ${name}`, { class: "primary" })));
+  }
+
   /**
    * @param {string} name
-   * @param {string} stage
+   * @param {boolean} canRecover
    * @param {string[]} groups
    */
-  changes(name, stage, groups) {
+  changes(name, canRecover, groups) {
     const subsets = Array.from({ length: 2 ** groups.length - 1 }, (_, bits) => groups.filter((_, place) => ((bits + 1) >> place) & 1).join(" "));
     return html("div", { class: "row" }, html("span", { class: "hint" }, playWords.changeTo),
       ...subsets.map((among) => this.controls.button(among, `change ${name} ${among}`, { class: "primary", "aria-label": `${playWords.changeTo} ${among}` })),
-      stage > "4B" ? this.controls.button(playWords.recover, `recover ${name}`) : "");
+      canRecover ? this.controls.button(playWords.recover, `recover ${name}`) : "");
   }
 
   /** @param {string} name */

@@ -1,5 +1,6 @@
 // The buttons that add actions to a scenario.
 import { button, byId, html, render } from "../../lab/src/picture/page/dom.js";
+import { leaderOf } from "../../lab/src/picture/page/model/cluster.js";
 import { WHAT } from "../../lab/src/picture/page/model/file.js";
 import { say } from "../../lab/src/picture/page/words.js";
 import { CallerControls, isController } from "./caller_controls.js";
@@ -34,8 +35,9 @@ export class Controls {
   form = html("form", { class: "row" }, this.command, html("button", { class: "primary", "aria-keyshortcuts": "Shift+s" }, playWords.submit));
   key = html("input", { "aria-label": playWords.key, placeholder: playWords.key, maxlength: 30, size: 4 });
   value = html("input", { "aria-label": playWords.value, placeholder: playWords.value, maxlength: 30, size: 12 });
-  verbs = ["Put", "Append", "Get"].map((verb) => button(verb, () => this.invoke(verb.toLowerCase()), { class: "primary" }));
-  operations = html("div", { class: "stack" }, html("div", { class: "row" }, this.key, this.value), html("div", { class: "row" }, ...this.verbs));
+  expected = html("input", { "aria-label": playWords.expected, placeholder: playWords.expected, maxlength: 30, size: 8 });
+  verbs = ["Put", "Append", "Get", "Swap"].map((verb) => button(verb, () => this.invoke(verb.toLowerCase()), { class: "primary" }));
+  operations = html("div", { class: "stack" }, html("div", { class: "row" }, this.key, this.expected, this.value), html("div", { class: "row" }, ...this.verbs));
   callers = new CallerControls(this);
   faults = html("div", { class: "stack" });
   element = html("div", { id: "controls", class: "stack" }, this.form, this.operations, this.faults);
@@ -57,8 +59,9 @@ export class Controls {
   /** @param {string} verb */
   invoke(verb) {
     const [name, key, value] = [this.name, this.key.value, this.value.value];
+    const expected = verb === "swap" ? [this.expected.value] : [];
     this.session.act((outcome) => {
-      const operands = verb === "get" || this.value.hidden ? [key] : [key, value || firstUnused(VALUES, outcome)];
+      const operands = verb === "get" || this.value.hidden ? [key] : [key, ...expected, value || firstUnused(VALUES, outcome)];
       return [verb, name, ...operands.map((text) => JSON.stringify(text))].join(" ");
     });
     this.value.value = "";
@@ -88,7 +91,9 @@ export class Controls {
    * @param {Outcome} outcome
    */
   draw({ node, run, time, selection, state: { servers, clients } }, outcome) {
-    const { supports, actions, header: { stage } } = outcome;
+    const { supports, actions, header: { system, features = [] } } = outcome;
+    /** @param {string} feature */
+    const has = (feature) => features.includes(feature);
     this.name = run.names[node];
     this.hint.textContent = actionsAfter(outcome, time).length > 0 ? playWords.branchHint : selection.mode === "shards" ? playWords.protocolHint : playWords.hint;
     // The source panel needs the room.
@@ -96,14 +101,16 @@ export class Controls {
     this.hint.hidden = this.element.hidden;
     const client = clients.find((one) => one.node === node);
     const hasCuts = [...servers, ...clients].some((one) => one.isCutFrom.includes(true));
-    this.form.hidden = !supports.submit || clients.length > 0;
-    this.operations.hidden = !client || isController(client) || client.status === "crashed";
-    // From 4D on, the kit chooses the values.
-    this.value.hidden = this.verbs[0].hidden = (stage ?? "") >= "4D";
+    this.form.hidden = !supports.submit || !has("commands");
+    this.operations.hidden = !has("gets") || !client || isController(client) || client.status === "crashed";
+    this.value.hidden = this.verbs[0].hidden = !has("chosen_values");
+    this.expected.hidden = this.verbs[3].hidden = !has("swaps");
     if (client) {
-      this.key.defaultValue = actions.findLast(({ key }) => key)?.key ?? (stage ? "k7" : "k");
-      render(this.faults, [client.name, client.status, client.isCutFrom, hasCuts, stage, run.groups], () =>
-        (stage ? this.callers.rows(client, stage, run.groups.map(({ letter }) => letter)) : [this.links(client, servers, hasCuts)]));
+      this.key.defaultValue = actions.findLast(({ key }) => key)?.key ?? (system === "sharded" ? "k7" : "k");
+      render(this.faults, [client.name, client.status, client.isCutFrom, hasCuts, features, run.groups], () => (client.name === "resource" ? [] : [
+        ...this.callers.rows(client, has, run.groups.map(({ letter }) => letter)),
+        system === "sharded" ? "" : this.links(client, servers, hasCuts),
+      ]));
       return;
     }
     const server = servers[node - servers[0].node];
@@ -111,21 +118,27 @@ export class Controls {
     this.command.placeholder = say(status === "leader" ? playWords.commandFor : playWords.onlyLeader, { name });
     const peers = servers.filter((peer) => peer !== server);
     const isDown = status === "crashed";
+    const canRestart = supports.restart && has("restarts");
+    const isVoter = server.membership === "voter";
+    const hasLeader = leaderOf(servers) !== undefined;
     const limits = [
-      !supports.submit && playWords.needs2B, !supports.restart && playWords.needs2C,
+      !supports.submit && playWords.needs2B, !canRestart && playWords.needs2C,
       !supports.standard_messages && !run.variables.isExact(node, WHAT.LOG) && playWords.customMessages,
     ].filter(Boolean).join("");
     /** @type {(label: string, verb: string, key: string | false, disabled?: boolean) => HTMLElement} */
     const fault = (...parts) => this.fault(name, ...parts);
-    render(this.faults, [name, status, isCutFrom, areTimersHeld, hasCuts, limits], () => [
+    render(this.faults, [name, status, isCutFrom, areTimersHeld, hasCuts, limits, features, isVoter, hasLeader], () => [
+      !has("read_index") ? "" : html("div", { class: "row" },
+        this.button(playWords.read, `read ${name}`, { disabled: isDown || status === "paused" }),
+        has("membership") ? this.button(say(isVoter ? playWords.removeServer : playWords.addServer, server), `${isVoter ? "remove" : "add"} ${name}`, { disabled: !hasLeader }) : ""),
       html("div", { class: "row" },
-        isDown && supports.restart ? fault(playWords.restart, "restart", "c") : fault(playWords.crash, "crash", "c", isDown),
+        isDown && canRestart ? fault(playWords.restart, "restart", "c") : fault(playWords.crash, "crash", "c", isDown),
         status === "paused" ? fault(playWords.resume, "resume", "p") : fault(playWords.pause, "pause", "p", isDown),
         peers.every(({ id }) => isCutFrom[id]) ? fault(playWords.reconnect, "heal", "i") : fault(playWords.isolate, "isolate", "i"),
         fault(playWords.timeout, "timeout", "t", status !== "follower" && status !== "candidate")),
       html("div", { class: "row" },
         areTimersHeld ? fault(playWords.releaseTimers, "release timers", false) : fault(playWords.holdTimers, "hold timers", false),
-        supports.restart ? this.button(playWords.crashOnSave, `after ${name} saves crash ${name}`, { disabled: isDown }) : ""),
+        canRestart ? this.button(playWords.crashOnSave, `after ${name} saves crash ${name}`, { disabled: isDown }) : ""),
       this.links(server, peers, hasCuts),
       limits && html("p", { class: "hint" }, limits),
     ]);
@@ -148,9 +161,11 @@ export class Controls {
   /**
    * @param {string} name
    * @param {string} status
+   * @param {boolean} hasCopies If so, each row's buttons act only on that row.
    */
-  forMessage(name, status) {
+  forMessage(name, status, hasCopies) {
     const verbs = /** @type {const} */ ({ moving: ["drop", "hold", "duplicate", "deliver"], held: ["drop", "deliver"] })[status] ?? [];
-    return verbs.map((verb) => this.button(playWords[verb], `${verb} ${name}`));
+    const which = !hasCopies ? "" : status === "held" ? "copy " : "original ";
+    return verbs.map((verb) => this.button(playWords[verb], `${verb} ${verb === "drop" || verb === "deliver" ? which : ""}${name}`));
   }
 }

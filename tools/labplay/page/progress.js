@@ -32,10 +32,13 @@ export function findLackOfProgress(run) {
  * @param {Server[]} servers
  */
 function symptomOf(servers) {
-  const running = servers.filter(({ status }) => status !== "crashed" && status !== "paused");
+  // While the servers disagree on the voters, no majority is certain to suffice.
+  const voters = servers.filter(({ membership }) => membership === "voter");
+  if (new Set(voters.map((one) => String(one.voters))).size > 1) return "";
+  const running = voters.filter(({ status }) => status !== "crashed" && status !== "paused");
   /** @param {Server} one */
   const reachedBy = (one) => running.filter(({ id }) => !one.isCutFrom[id]);
-  const connected = running.filter((one) => 2 * reachedBy(one).length > servers.length);
+  const connected = running.filter((one) => 2 * reachedBy(one).length > (one.voters ?? servers).length);
   const leader = leaderOf(connected);
   // Held timers prevent elections and heartbeats on purpose.
   if (!leader) return connected.length > 0 && !connected.some((one) => one.areTimersHeld) ? playWords.noLeader : "";

@@ -35,17 +35,27 @@ export class ScenarioPanel {
       chooser.value = "";
       if (file) session.enqueue(() => session.open(file));
     } });
-    byId("menu").prepend(chooser, button(playWords.open, () => chooser.click()), button(playWords.save, () => session.enqueue(async () => this.download())));
-    this.drawSyntax("raft");
+    byId("menu").prepend(chooser, button(playWords.open, () => chooser.click()), button(playWords.save, () => this.save()));
+    this.drawSyntax("raft", []);
     byId("side").append(this.card);
     byId("main").append(this.editor);
   }
 
-  /** @param {"raft" | "service" | "sharded"} lab */
-  drawSyntax(lab) {
-    const { settings, faults, [lab]: own } = playWords.examples;
-    render(this.syntax, lab, () => (lab === "sharded" ? own : [...settings, ...own, ...faults]).flatMap(([line, note]) =>
+  /**
+   * @param {NonNullable<Outcome["header"]["system"]>} system
+   * @param {string[]} features
+   */
+  drawSyntax(system, features) {
+    const { settings, faults, optional, [system]: own } = playWords.examples;
+    const added = Object.entries(optional).flatMap(([feature, lines]) => (features.includes(feature) ? lines : []));
+    render(this.syntax, [system, features], () => (system === "sharded" ? own : [...settings, ...own, ...added, ...faults]).flatMap(([line, note]) =>
       [html("dt", {}, html("code", {}, line)), html("dd", { class: "hint" }, ...withCode(note))]));
+  }
+
+  /** Waits for the actions that are still running, unless the server is gone, in which case they never finish. */
+  save() {
+    if (this.session.outage) this.download();
+    else this.session.enqueue(async () => this.download());
   }
 
   download() {
@@ -61,8 +71,8 @@ export class ScenarioPanel {
   draw(page, outcome) {
     const { session, list } = this;
     const { run, time, revision } = page;
-    const lab = outcome.header.stage ? "sharded" : run.clients.nodes.length > 0 ? "service" : "raft";
-    this.drawSyntax(lab);
+    const { system = "raft", features = [] } = outcome.header;
+    this.drawSyntax(system, features);
     this.card.hidden = session.todo !== "";
     this.undo.disabled = session.undoStack.length === 0;
     this.redo.disabled = session.redoStack.length === 0;
@@ -74,7 +84,7 @@ export class ScenarioPanel {
     const timeOf = ({ at_us, due_us, pending }) => at_us ?? (pending ? Math.max(due_us, run.end) : due_us);
     const actions = [...outcome.actions].sort((one, other) => timeOf(one) - timeOf(other));
     const past = actions.filter((action) => timeOf(action) <= time).length;
-    const hint = { raft: playWords.noActions, service: playWords.noOperations, sharded: playWords.noCalls }[lab];
+    const hint = { raft: playWords.noActions, service: playWords.noOperations, lock: playWords.noLockCalls, sharded: playWords.noCalls }[system];
     const isNew = render(list, [revision, past], () => (actions.length === 0 ? [html("li", { class: "hint" }, hint)] : actions.map((action, place) =>
       html("li", { "data-future": place >= past },
         html("button", { type: "button", class: "item", click: () => page.dispatch({ type: "seek", time: timeOf(action) + REACTION_TIME }) },

@@ -36,6 +36,7 @@ export class ScenarioSession extends Session {
   prefetched = null;
   /** The number of later actions that the last edit has discarded. */
   discarded = 0;
+  whileOffline = playWords.saveWorks;
   keys = ACTION_KEYS;
   controls = new Controls(this);
   panel = new ScenarioPanel(this);
@@ -56,7 +57,8 @@ export class ScenarioSession extends Session {
 
   /** @returns {Status} */
   get status() {
-    return { ...super.status, scenario: this.name };
+    const status = super.status;
+    return { ...status, scenario: this.name, isStale: status.isStale || this.todo !== "" };
   }
 
   /** Keeps the work across a reload. If the browser does not allow that, it asks before leaving instead. */
@@ -124,16 +126,17 @@ export class ScenarioSession extends Session {
     const wasExample = this.todo !== "";
     const hasLeader = own.stretches.flat().some(({ role }) => ROLES[role] === "leader");
     /** @type {Outcome | false} */
-    const example = outcome.not_started && !hasLeader && !outcome.header.clients && !outcome.header.stage && Reflect.get(globalThis, "RECORDINGS")?.election;
+    const example = outcome.not_started && !hasLeader && outcome.header.system === "raft" && !outcome.header.features?.includes("membership") && Reflect.get(globalThis, "RECORDINGS")?.election;
     this.todo = (example && outcome.failure?.summary) || "";
     const run = example ? new TracedRun(example.trace, { scenario: example, sources }) : own;
     this.lackOfProgress = findLackOfProgress(run);
     // After a reload, the URL has the moment to return to.
     const startsOver = this.page ? wasExample !== Boolean(example) : !fragment().has("view");
-    this.page?.load(run, startsOver ? 0 : time);
+    const { start_us = 0 } = outcome.header;
+    this.page?.load(run, startsOver ? start_us : time === undefined ? undefined : Math.max(time, start_us));
     this.page ??= new Page(run, this);
     // In lab 4, nothing happens until the reader acts.
-    if (startsOver && !outcome.header.stage && !reducedMotion.matches && !this.page.player.isPlaying) this.page.togglePlayback();
+    if (startsOver && outcome.header.system !== "sharded" && !reducedMotion.matches && !this.page.player.isPlaying) this.page.togglePlayback();
   }
 
   /**
@@ -236,9 +239,10 @@ export class ScenarioSession extends Session {
   /**
    * @param {number} sent
    * @param {string} status
+   * @param {boolean} hasCopies
    */
-  messageActions(sent, status) {
-    return this.canAct ? this.controls.forMessage(this.page?.run.network.names.get(sent) ?? "", status) : [];
+  messageActions(sent, status, hasCopies) {
+    return this.canAct ? this.controls.forMessage(this.page?.run.network.names.get(sent) ?? "", status, hasCopies) : [];
   }
 
   notices() {

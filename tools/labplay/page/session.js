@@ -51,8 +51,12 @@ export class Session {
   build = { version: 0, building: true, errors: "", scenario: "" };
   /** @type {{state: "disconnected" | "expired", text: string} | null} Why the last poll failed. */
   outage = null;
+  /** The version of the build whose run the page shows. */
+  shownVersion = 0;
   runError = "";
   queue = Promise.resolve();
+  /** What the reader can still do without the server. */
+  whileOffline = "";
   problems = html("div", { id: "problems", role: "alert" });
 
   /** @param {About} about */
@@ -66,7 +70,7 @@ export class Session {
     const { about: { kind, options }, build: { building, errors } } = this;
     // Any code may have recorded a trace file.
     const built = building ? "building" : errors ? "broken" : kind === "trace" && !options ? "recorded" : "running";
-    return { code: options.trim(), state: this.outage?.state ?? built };
+    return { code: options.trim(), state: this.outage?.state ?? built, isStale: this.shownVersion !== this.build.version };
   }
 
   /**
@@ -101,8 +105,10 @@ export class Session {
       }
       if (this.build.version === 0 || (this.build.version === version && this.build.scenario === scenario)) continue;
       this.enqueue(async () => {
+        const { version: fetched } = this.build;
         this.sources = new Map(Object.entries(JSON.parse(await request("sources"))));
         await this.refresh();
+        this.shownVersion = fetched;
       });
     }
   }
@@ -118,7 +124,7 @@ export class Session {
     const { outage, runError, build: { errors } } = this;
     /** @type {Notice[]} */
     const notices = [];
-    if (outage) notices.push({ tone: "warning", title: outage.state === "expired" ? playWords.restarted : playWords.unreachable, text: outage.text });
+    if (outage) notices.push({ tone: "warning", title: outage.state === "expired" ? playWords.restarted : playWords.unreachable, text: outage.text + this.whileOffline });
     else if (runError) notices.push({ tone: "error", title: playWords.didNotRun, output: runError });
     if (errors) notices.push({ tone: "error", title: playWords.notBuilt, text: this.page && playWords.previousBuild, output: errors, isFolded: Boolean(this.page) });
     return notices;

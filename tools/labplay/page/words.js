@@ -3,11 +3,10 @@ import { localized } from "../../lab/src/picture/page/words.js";
 
 export const playWords = {
   unreachable: localized("cargo lab play is not responding.", "cargo lab play 没有响应。"),
-  keepsTrying: localized(
-    "This page reconnects by itself. If you have quit the command, Save still works.",
-    "本页会自动重连。即使命令已退出，仍然可以保存。"),
+  keepsTrying: localized("This page reconnects by itself.", "本页会自动重连。"),
+  saveWorks: localized(" Save still works.", "仍然可以保存。"),
   restarted: localized("cargo lab play has been restarted.", "cargo lab play 已重新启动。"),
-  openNewAddress: localized("Open the new address that it has printed. Save still works here.", "请打开它新打印的地址。这里仍然可以保存。"),
+  openNewAddress: localized("Open the new address that it has printed.", "请打开它新打印的地址。"),
   didNotRun: localized("The run did not finish.", "运行没有完成。"),
   notBuilt: localized("Your code could not be built or run.", "你的代码无法构建或运行。"),
   previousBuild: localized("The page shows the previous build.", "页面显示的是上一次构建。"),
@@ -20,7 +19,7 @@ export const playWords = {
   show: localized("Show", "查看"),
 
   hint: localized("Click a server, a message or a link.", "点击服务器、消息或链路。"),
-  protocolHint: localized("The arrow keys stop at each message of a migration or a commit.", "方向键会停在迁移或提交的每条消息处。"),
+  protocolHint: localized("The arrow keys stop at each message between a caller and a leader.", "方向键会停在调用方与领导者之间的每条消息处。"),
   changeTo: localized("Change to", "变更为"),
   recover: localized("Recover", "接手完成"),
   idleController: localized("This controller has no part in this stage.", "这个阶段用不到这个控制器。"),
@@ -28,6 +27,14 @@ export const playWords = {
   appendToAll: localized("Append to all", "全部追加"),
   getAll: localized("Get all", "全部读取"),
   noCalls: localized("Your actions appear here. Select a client or a controller, and start a call.", "你的操作会列在这里。选中一个客户端或控制器，发起一次调用。"),
+  noLockCalls: localized("Your actions appear here. Select a client, and acquire the lock.", "你的操作会列在这里。选中一个客户端，获取锁。"),
+  acquire: localized("Acquire", "获取"),
+  write: localized("Write", "写入"),
+  release: localized("Release", "释放"),
+  read: localized("Read index", "读索引"),
+  addServer: localized("Add {name}", "添加 {name}"),
+  removeServer: localized("Remove {name}", "移除 {name}"),
+  expected: localized("Expected", "期望值"),
   branchHint: localized("An action here discards the later ones.", "在这里操作会丢弃之后的操作。"),
   discarded: localized("Later actions discarded: {count}.", "已丢弃之后的操作：{count} 个。"),
   restore: localized("Restore them", "恢复它们"),
@@ -103,6 +110,21 @@ export const playWords = {
       ["limit 1000", localized("bytes before a snapshot (3B)", "超过该字节数则做快照（3B）")],
       ['at 1s append C0 "k" "apples,"', '`put`, `get C0 "k"`'],
     ],
+    lock: [
+      ["stage 3e", localized("clients share a lock", "客户端共用一把锁")],
+      ["at 1s acquire C0", "`release C0`"],
+      ["at 1s write C0", localized("with its last token", "使用它最近的令牌")],
+      ["at 2s pause C0", "`resume`, `crash`, `restart`"],
+    ],
+    /** By feature. */
+    optional: {
+      read_index: [["at 1s read leader", localized("calls `read_index`", "调用 `read_index`")]],
+      membership: [
+        ["voters 3", localized("S0 to S2 vote at first", "起初 S0 到 S2 有投票权")],
+        ["at 1s add S3", localized("or `remove`; repeats after `NotReady`", "或 `remove`；返回 `NotReady` 时重试")],
+      ],
+      swaps: [['at 1s swap C0 "k" "old" "new"', localized("compare-and-swap", "比较并交换")]],
+    },
     sharded: [
       ["stage 4f", localized("4b to 4f: the checks and the faults", "4b 到 4f：决定检查和故障")],
       ["groups 2", localized("or 3, with Z", "或 3，加上 Z")],

@@ -106,7 +106,8 @@ export function listenToKeys(page) {
     const key = nameOfKey(event);
     isTabbing ||= key === "Tab";
     if (document.querySelector(":popover-open")) return;
-    if (target.matches("input:not([type=range], [type=checkbox]), textarea, select")) return key === "Escape" && target.blur();
+    // A menu that the pointer has used keeps the focus, but not the keys.
+    if (target.matches("input:not([type=range], [type=checkbox]), textarea") || (isTabbing && target.matches("select"))) return key === "Escape" && target.blur();
     const scrollsListing = target.matches("pre") && (key === "Space" || event.key.startsWith("Arrow"));
     const activatesControl = key === "Space" && target.matches(isTabbing ? "button, summary, [type=checkbox]" : "[type=checkbox]");
     const isDisabled = event.key.length === 1 && key !== "Space" && !field("singleKeys").checked;

@@ -33,7 +33,7 @@ import { say, words } from "./words.js";
  * @property {Binding[]} [keys]
  * @property {(page: Page) => void} [draw]
  * @property {(one: number, other: number) => void} [toggleLink]
- * @property {(sent: number, status: string) => HTMLElement[]} [messageActions]
+ * @property {(sent: number, status: string, hasCopies: boolean) => HTMLElement[]} [messageActions]
  * @property {() => boolean} [extend] Lengthens the run and plays on; false if it cannot.
  */
 
@@ -42,6 +42,9 @@ const WHILE_PLAYING = ["moveTo", "node", "tab", "mode", "shard"];
 
 /** The actions that open code, which a narrow window may have to scroll to. */
 const OPENING_CODE = ["write", "codeOfEvent", "line"];
+
+/** The actions that jump to another moment or to other code. The browser's Back undoes them. */
+const JUMPS = [...OPENING_CODE, "hit", "failure"];
 
 export const fragment = () => new URLSearchParams(location.hash.slice(1));
 
@@ -100,9 +103,14 @@ export class Page {
   /** @param {UserAction} action */
   dispatch(action) {
     if (!WHILE_PLAYING.includes(action.type)) this.player.stop();
+    const from = JUMPS.includes(action.type) ? this.address() : null;
     this.select(update(this.run, this.selection, action));
     this.view.react(action, this.time);
     this.render();
+    if (from !== null && from !== this.address()) {
+      history.replaceState(null, "", from);
+      history.pushState(null, "", this.address());
+    }
     if (OPENING_CODE.includes(action.type)) byId("source").scrollIntoView({ block: "nearest" });
   }
 
@@ -136,7 +144,7 @@ export class Page {
     const { run } = this;
     this.selection = selection;
     this.node = nodeOf(run, selection);
-    this.state = stateAt(run, momentOf(run, selection.cursor), run.groupOf(this.node));
+    this.state = stateAt(run, momentOf(run, selection.cursor), run.groupOf(this.node) ?? run.groups[selection.group]);
     this.view.select(selection);
   }
 
@@ -180,11 +188,11 @@ export class Page {
     this.render();
   }
 
-  writeAddress() {
+  address() {
     const asked = fragment();
     const all = { ...toAddress(this.run, this.selection), ...this.view.toAddress(), ask: asked.get("ask"), lang: asked.get("lang") };
     const pairs = Object.entries(all).filter(([, value]) => value !== null).map(([name, value]) => [name, String(value)]);
-    history.replaceState(null, "", `#${new URLSearchParams(pairs)}`);
+    return `#${new URLSearchParams(pairs)}`;
   }
 
   render() {
@@ -212,6 +220,6 @@ export class Page {
     if (mode === "diagram") this.diagram.draw();
     // Browsers limit how often the URL may change.
     clearTimeout(this.addressTimer);
-    this.addressTimer = window.setTimeout(() => this.writeAddress(), 200);
+    this.addressTimer = window.setTimeout(() => history.replaceState(null, "", this.address()), 200);
   }
 }

@@ -35,13 +35,15 @@ export function stepBy(page, direction, unit = field("unit").value) {
 }
 
 /**
- * Stops while the next message of a migration or a commit is in flight. It and its caller are then selected, ready for a fault.
+ * Stops while the next message of a migration, a commit or a scenario's operation is in flight.
+ * It and its caller are then selected, ready for a fault.
  * @param {Page} page
  * @param {number} direction
  */
 function stepThroughProtocol(page, direction) {
   const { run, time } = page;
-  const steps = run.file.protocol?.steps ?? [];
+  const { steps: protocol = [], operations = [] } = run.file.protocol ?? {};
+  const steps = run.scenario ? [...protocol, ...operations].sort((one, other) => one - other) : protocol;
   /** @param {number} event */
   const stopAt = (event) => run.at[event] + Math.round(run.network.latency * 0.4);
   const event = direction > 0 ? steps.find((one) => stopAt(one) > time) : steps.findLast((one) => stopAt(one) < time);

@@ -2,7 +2,7 @@
 import { html, iconButton, render, set } from "../dom.js";
 import { leaderOf } from "../model/cluster.js";
 import { words } from "../words.js";
-import { legendItem, termColour } from "./ring.js";
+import { legendItem, roleOf, termColour } from "./ring.js";
 /** @import { Server } from "../model/cluster.js" */
 /** @import { Run } from "../model/run.js" */
 /** @import { State } from "../model/state.js" */
@@ -56,11 +56,12 @@ export class Logs {
     const rows = servers.map((server) => ({
       name: server.name,
       status: server.status,
+      role: roleOf(server),
       // A test's server has no log, so only the entries that it has sent are known.
       isKnown: !server.isScripted,
       vote: server.vote < 0 ? words.noVote : `${words.votedFor} ${run.peerName(server.node, server.vote)}`,
       cells: indexes.map((index) => ({
-        entry: entryAt(server, index, run.cluster.commandAt(server, index, moment)),
+        entry: entryAt(run, server, index, run.cluster.commandAt(server, index, moment)),
         marks: {
           commit: index === server.commit,
           match: server !== leader && index === leader?.match[server.id],
@@ -72,8 +73,8 @@ export class Logs {
       html("tr", {},
         html("th", { scope: "col" }, words.index, ...(length > this.columns ? this.pager(end, length) : [])),
         ...indexes.map((index) => html("th", { scope: "col", "data-selected": index === selected?.index }, String(index)))),
-      ...rows.map(({ name, status, isKnown, vote, cells }) => html("tr", { class: status },
-        html("th", { scope: "row" }, html("b", {}, name), ` ${words[status]} `, html("small", {}, vote)),
+      ...rows.map(({ name, status, role, isKnown, vote, cells }) => html("tr", { class: status },
+        html("th", { scope: "row" }, html("b", {}, name), ` ${role} `, html("small", {}, vote)),
         ...cells.map(({ entry, marks }) => html("td", {}, entry || isKnown ? this.entry(entry) : html("div", { class: "entry unknown" }, words.unknown),
           ...Object.entries(marks).map(([mark, isHere]) => (isHere ? html("i", { class: `mark ${mark}` }) : "")))))),
     ]);
@@ -102,24 +103,26 @@ export class Logs {
   /** @param {ReturnType<typeof entryAt>} entry */
   entry(entry) {
     if (!entry) return html("div", { class: "entry" });
-    const { index, term, command, status, isCovered } = entry;
+    const { index, term, command, voters, status, isCovered } = entry;
     const title = [command, isCovered ? words.inSnapshot : `${words.term} ${term || words.unknown}`, words[status]].filter(Boolean).join(", ");
-    const attributes = { class: `entry ${status}`, "--term": termColour(term), title };
+    const attributes = { class: `entry ${status}`, "--term": termColour(term), "data-voters": voters !== undefined, title };
     const label = isCovered ? "s" : String(term || words.unknown);
-    const parts = [html("b", { "--digits": label.length }, label), html("span", {}, command)];
+    const parts = [html("b", { "--digits": label.length }, label), html("span", { "--digits": voters?.length ?? false }, voters ? `{${voters.join("")}}` : command)];
     if (!this.follow) return html("div", { ...attributes, role: "img" }, ...parts);
     return html("button", { ...attributes, type: "button", click: () => this.follow?.(index) }, ...parts);
   }
 }
 
 /**
+ * @param {Run} run
  * @param {Server} server
  * @param {number} index
  * @param {string} command
  */
-function entryAt({ log, covered, applied, last }, index, command) {
+function entryAt({ cluster }, { node, log, covered, applied, last }, index, command) {
   if (index > last) return null;
   /** @type {"applied" | "stored"} */
   const status = index <= applied ? "applied" : "stored";
-  return { index, term: log[index - covered - 1] ?? 0, command, status, isCovered: index <= covered };
+  const term = log[index - covered - 1] ?? 0;
+  return { index, term, command, voters: cluster.configurations.get(cluster.keyOf(node, index, term)), status, isCovered: index <= covered };
 }

@@ -42,6 +42,25 @@ const translate = ({ x, y }) => `translate(${x} ${y})`;
 /** @type {(label: string, attributes: Attributes) => HTMLElement} */
 export const legendItem = (label, attributes) => html("span", {}, html("i", attributes), label);
 
+/** @param {Server} server A follower that does not vote is named for that. */
+export const roleOf = ({ status, membership }) => words[status === "follower" && membership !== "voter" ? membership : status];
+
+/** @param {NonNullable<Client["latest"]>} call */
+export const callInWords = ({ text, isPending, isCutShort }) => text + (isPending ? " …" : isCutShort ? ` (${words.cutShort})` : "");
+
+/**
+ * At most two lines.
+ * @param {NonNullable<Client["lock"]>} lock
+ * @param {boolean} hasTwoLocks
+ */
+function lockInWords({ isResource, phase, token, number, isHeld, reply }, hasTwoLocks) {
+  if (isResource) return reply ? [say(words.lock[reply.isAccepted ? "accepted" : "rejected"], reply), say(words.lock.token, reply)] : [];
+  if (!phase) return [];
+  const which = hasTwoLocks && number > 1 ? say(words.lock.number, { number }) : "";
+  if (phase !== "holding") return [which + words.lock[phase]];
+  return [which + say(words.lock.token, { token }), isHeld === undefined ? words.lock.acquired : isHeld ? words.lock.held : words.lock.notHeld];
+}
+
 export class Ring {
   /** @type {Map<Message, SVGElement>} */
   shapes = new Map();
@@ -79,17 +98,17 @@ export class Ring {
     const width = Math.min((2 * radius + 108) / clients.length, CLIENT.width);
     clients.forEach(({ node }, place) => (this.centres[node] = { x: (place - (clients.length - 1) / 2) * width, y: lowest + CLIENT.distance }));
     const bottom = lowest + (clients.length > 0 ? CLIENT.distance + CLIENT.height / 2 : 64);
-    render(this.clients, [clients, radius, selected?.node], () => clients.map((one) => this.client(one, width - 8, one.node === selected?.node)));
+    render(this.clients, [clients, radius, selected?.node], () => clients.map((one) => this.client(one, width - 8, one.node === selected?.node, run.locks.resources.length > 1)));
     set(this.picture, {
       viewBox: `${-radius - 54} ${-radius - 58} ${2 * radius + 108} ${radius + bottom + 58}`,
-      "aria-label": `${words.cluster}: ${servers.map(({ name, status }) => `${name} ${words[status]}`).join(", ")}`,
+      "aria-label": `${words.cluster}: ${servers.map((one) => `${one.name} ${roleOf(one)}`).join(", ")}`,
     });
     render(this.links, [...servers, ...clients].map(({ node, isCutFrom }) => [node, isCutFrom, radius]), () => [
       ...servers.flatMap((one) => servers.slice(one.id + 1).map((other) => this.link(one, other))),
       // Drawing the clients' intact links too would clutter the ring.
       ...clients.flatMap((one) => servers.filter(({ id }) => one.isCutFrom[id]).map((other) => this.link(one, other))),
     ]);
-    render(this.servers, [servers.map(({ node, status, term, votes }) => [node, status, term, votes]), radius, selected?.node], () =>
+    render(this.servers, [servers.map(({ node, status, term, votes, voters, membership }) => [node, status, term, votes, voters, membership]), radius, selected?.node], () =>
       servers.map((one) => this.server(one, one.node === selected?.node)));
     render(this.timers, servers.map(({ timer, areTimersHeld }) => [timer, areTimersHeld, radius]), () => servers.map((one) => this.timer(one)));
     this.drawMessages(run, state, selected?.sent);
@@ -101,6 +120,7 @@ export class Ring {
       legendItem(words.reply, { class: "dot reply", "--colour": "var(--quiet)" }),
       hasTimers ? legendItem(words.timer, { class: "dot arc" }) : "",
       holdsTimers ? legendItem(words.timersHeld, { class: "dot arc held" }) : "",
+      run.file.voters ? words.votersKey : "",
       run.clients.omitted > 0 ? say(words.omittedClients, { count: run.clients.omitted }) : "",
     ]);
   }
@@ -179,9 +199,11 @@ export class Ring {
    * @param {Server} server
    * @param {boolean} isSelected
    */
-  server({ node, name, status, term, votes, isScripted }, isSelected) {
+  server(server, isSelected) {
+    const { node, name, status, term, votes, voters, membership, isScripted } = server;
+    const ballots = isScripted ? [] : votes.filter((_, peer) => voters?.includes(peer) ?? true);
     const attributes = {
-      class: `server ${status}`, "data-selected": isSelected, "--term": termColour(term),
+      class: `server ${status}`, "data-membership": membership !== "voter" && membership, "data-selected": isSelected, "--term": termColour(term),
       transform: translate(this.centres[node]), pointerdown: () => this.clicks?.node(node),
     };
     return svg("g", attributes,
@@ -191,24 +213,28 @@ export class Ring {
       svg("text", { class: "name", y: -9 }, name),
       svg("text", { class: term > 99 ? "long-term" : "", y: 11 }, `${words.term} ${term}`),
       svg("rect", { x: -38, y: 26, width: 76, height: 20, rx: 10 }),
-      svg("text", { class: "role", y: 36 }, words[status]),
+      svg("text", { class: "role", y: 36 }, roleOf(server)),
       isScripted ? svg("text", { class: "scripted", y: 59 }, words.scripted) : "",
-      ...(isScripted ? [] : votes).map((isGranted, voter) =>
-        svg("circle", { class: "ballot", "data-granted": isGranted, r: 4.5, cx: 12 * voter - 6 * (votes.length - 1), cy: 56 }, svg("title", {}, words.votesReceived))));
+      voters && ballots.length === 0 ? svg("text", { class: "voters", y: 56 }, `{${voters.join(" ")}}`) : "",
+      ...ballots.map((isGranted, voter) =>
+        svg("circle", { class: "ballot", "data-granted": isGranted, r: 4.5, cx: 12 * voter - 6 * (ballots.length - 1), cy: 56 }, svg("title", {}, words.votesReceived))));
   }
 
   /**
-   * A client shows its latest operation.
+   * A client shows its latest operation, or its part in a lock.
    * @param {Client} client
    * @param {number} width
    * @param {boolean} isSelected
+   * @param {boolean} hasTwoLocks
    */
-  client({ node, name, latest }, width, isSelected) {
+  client({ node, name, status, latest, lock }, width, isSelected, hasTwoLocks) {
     const { x, y } = this.centres[node];
+    const lines = lock ? lockInWords(lock, hasTwoLocks) : [latest ? callInWords(latest) : ""];
     const box = html("div", {
-      class: "client", title: latest?.text ?? name, pointerdown: () => this.clicks?.node(node),
-      "data-selected": isSelected, "data-pending": latest?.isPending ?? false, "data-proof": latest?.isProof ?? false,
-    }, html("b", {}, name), html("span", {}, latest ? latest.text + (latest.isPending ? " …" : "") : ""));
+      class: "client", title: lines.join(", ") || name, pointerdown: () => this.clicks?.node(node), "data-status": status,
+      "data-selected": isSelected, "data-pending": latest?.isPending ?? lock?.phase === "waiting", "data-proof": latest?.isProof ?? false,
+      "data-holds": lock?.phase === "holding" && lock.isHeld !== false, "data-rejected": lock?.reply?.isAccepted === false,
+    }, html("b", {}, name, status === "running" ? "" : html("em", {}, ` ${words[status]}`)), ...lines.map((line) => html("span", {}, line)));
     return svg("foreignObject", { x: x - width / 2, y: y - CLIENT.height / 2, width, height: CLIENT.height }, box);
   }
 

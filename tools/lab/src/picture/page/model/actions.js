@@ -45,6 +45,9 @@ export function amended(run, selection, changes) {
   const next = { ...selection, ...changes };
   if (!next.code) Object.assign(next, { hitLine: "", write: null });
   if (next.event === null || next.second === next.event) next.second = null;
+  // When a client is selected next, the cluster view stays with this group.
+  const group = run.groupOf(next.node ?? 0);
+  if (group && next.index === null) next.group = run.groups.indexOf(group);
   if (next.tab === "story" && !run.verdict) next.tab = "messages";
   if (!modesOf(run).includes(next.mode)) next.mode = modesOf(run)[0];
   return Object.freeze(next);

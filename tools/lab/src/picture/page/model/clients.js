@@ -18,8 +18,11 @@ export class Clients {
     // In a run with groups, the configuration store follows the servers.
     const all = run.servers > 0 ? [...run.names.keys()].slice(run.servers + (run.groups.length > 0 ? 2 : 1)) : [];
     // A scenario's `finish` starts further ones.
-    if (run.scenario?.header.stage) all.splice((run.scenario.header.clients ?? 0) + 2);
+    if (run.scenario?.header.system === "sharded") all.splice((run.scenario.header.clients ?? 0) + 2);
     const involved = [...run.proof.map(({ called }) => called), ...(run.verdict?.chain ?? [])].map((event) => run.node[event]);
+    involved.push(...(run.file.diagnosis?.nodes ?? []));
+    // A failure of a lock concerns its last holders.
+    involved.push(...(run.file.locks ?? []).filter(({ step }) => step === "acquired").map(({ node }) => node).reverse().slice(0, 2), ...run.locks.resources.slice(0, 1));
     /** The clients that the cluster view shows. Those involved in the failure have priority. */
     this.nodes = [...new Set([...involved, ...all])].filter((node) => all.includes(node)).slice(0, CLIENTS_MAX).sort((one, other) => one - other);
     this.omitted = all.length - this.nodes.length;
@@ -35,12 +38,27 @@ export class Clients {
       const step = run.file.protocol?.steps.findLast((event) => event <= moment.event && run.node[event] === node);
       return {
         node, name: run.names[node], status: run.cluster.faultOf(node, moment) ?? /** @type {const} */ ("running"),
-        latest: this.history(node, moment, 1).at(0),
+        latest: this.history(node, moment, 1).at(0) ?? this.controllersCall(node, moment),
+        lock: run.locks.at(node, moment),
         /** Its last request of a migration or a commit. */
         lastStep: step === undefined ? "" : run.textOf(step),
         isCutFrom: nodesOf(group).map((server) => this.isCut(node, server, moment)),
       };
     });
+  }
+
+  /**
+   * A controller's latest call.
+   * @param {number} node
+   * @param {Moment} moment
+   */
+  controllersCall(node, { time, event }) {
+    const { run } = this;
+    const call = run.file.protocol?.calls?.findLast((one) => one.node === node && one.called_us <= time);
+    if (!call) return undefined;
+    const hasReturned = (call.returned_us ?? Infinity) <= time;
+    const isCutShort = !hasReturned && run.cluster.crashes[node].some((crash) => run.at[crash] >= call.called_us && crash <= event);
+    return { text: hasReturned ? `${call.text} done` : call.text, isPending: !hasReturned && !isCutShort, isCutShort, isProof: false };
   }
 
   /**
@@ -57,7 +75,7 @@ export class Clients {
   }
 
   /**
-   * A client's latest operations. One that is still pending does not show its result.
+   * A client's latest operations. One that is pending, or that a crash has cut short, shows no result.
    * @param {number} node
    * @param {Moment} moment
    * @param {number} count
@@ -66,8 +84,9 @@ export class Clients {
     const all = this.operations[node];
     const end = partitionPoint(all.length, (place) => all[place].called <= event);
     return all.slice(Math.max(end - count, 0), end).map(({ number, called, returned, text, is_proof }) => {
-      const isPending = returned === null || returned > event;
-      return { number, isPending, isProof: is_proof, event: isPending ? called : returned, text: isPending ? this.run.textOf(called) : text };
+      const isOpen = returned === null || returned > event;
+      const isCutShort = isOpen && this.run.cluster.crashes[node].some((crash) => called < crash && crash <= event);
+      return { number, isPending: isOpen && !isCutShort, isCutShort, isProof: is_proof, event: isOpen ? called : returned, text: isOpen ? this.run.textOf(called) : text };
     });
   }
 }

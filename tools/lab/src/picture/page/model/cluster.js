@@ -6,6 +6,9 @@ import { KIND, ROLES, WHAT, nodesOf } from "./file.js";
 
 /** @typedef {ReturnType<Cluster["serverAt"]>} Server */
 
+/** A leader replicates to a server if it has sent it a request within this time, which outlasts a lost call. In microseconds. */
+const REPLICATES_WITHIN = 600e3;
+
 export class Cluster {
   /**
    * @param {Run} run
@@ -19,6 +22,8 @@ export class Cluster {
     this.crashes = byNode();
     this.grants = byNode();
     this.pauses = facts.pauses;
+    /** The voters in each configuration entry, by `keyOf`. */
+    this.configurations = new Map((run.file.voters ?? []).flatMap(({ node, entry, voters }) => (entry ? [[this.keyOf(node, ...entry), voters]] : [])));
     /** The entries' commands, by `keyOf`. */
     this.commands = new Map(facts.entries.map(([node, index, term, command]) => [this.keyOf(node, index, term), command]));
     for (const { accepted } of run.fired) if (accepted) this.commands.set(this.keyOf(1, accepted.index, accepted.term), accepted.command);
@@ -44,7 +49,41 @@ export class Cluster {
    */
   serversAt(moment, group = { first: 1, servers: this.run.servers }) {
     const nodes = nodesOf(group);
-    return nodes.map((node) => this.serverAt(moment, node, nodes));
+    const servers = nodes.map((node) => this.serverAt(moment, node, nodes));
+    const leader = leaderOf(servers.filter(({ voters }) => voters));
+    for (const server of servers) {
+      // A removed server need not know of its removal, so the leader's configuration counts.
+      if ((leader ?? server).voters?.includes(server.id) === false) {
+        server.membership = leader && server !== leader && this.replicatesTo(leader.node, server.node, moment) ? "learner" : "nonVoter";
+      }
+    }
+    return servers;
+  }
+
+  /**
+   * True if a leader has recently sent a request to a server, and has not changed its voters since.
+   * @param {number} leader
+   * @param {number} node
+   * @param {Moment} moment
+   */
+  replicatesTo(leader, node, moment) {
+    const { run } = this;
+    const changed = run.file.voters?.findLast((one) => one.node === leader && one.at_us <= moment.time)?.at_us ?? 0;
+    const elected = run.stretches[leader].findLast(({ from, role }) => from <= moment.time && ROLES[role] !== "leader")?.to ?? 0;
+    const since = Math.max(moment.time - REPLICATES_WITHIN, changed, elected);
+    for (let { event } = moment; event >= 0 && run.at[event] > since; event--) {
+      if (run.kind[event] === KIND.REQUEST && run.node[event] === leader && run.other[event] === node) return true;
+    }
+    return false;
+  }
+
+  /**
+   * The event at which a node last started; -1 if there is none.
+   * @param {number} node
+   * @param {Moment} moment
+   */
+  startOf(node, moment) {
+    return this.starts[node].findLast((event) => event <= moment.event) ?? -1;
   }
 
   /**
@@ -52,8 +91,9 @@ export class Cluster {
    * @param {number} node
    * @param {Moment} moment
    */
-  faultOf(node, { event, time }) {
-    const started = this.starts[node].findLast((one) => one <= event) ?? -1;
+  faultOf(node, moment) {
+    const { event, time } = moment;
+    const started = this.startOf(node, moment);
     if (this.crashes[node].some((one) => started < one && one <= event)) return /** @type {const} */ ("crashed");
     const isPaused = this.pauses.findLast(([at, paused]) => paused === node && (this.run.at[started] ?? 0) <= at && at <= time)?.[2];
     return isPaused ? /** @type {const} */ ("paused") : undefined;
@@ -68,9 +108,9 @@ export class Cluster {
     const { run } = this;
     const id = peers.indexOf(node);
     const { isUp, role, term, vote, log, covered, commit, applied, cutOffFrom } = run.statesAt(moment)[node];
-    const started = this.starts[node].findLast((event) => event <= moment.event) ?? -1;
+    const isScripted = run.file.scripted?.includes(node) ?? false;
     const status = this.faultOf(node, moment) ?? ROLES[role];
-    const variables = run.variables.of(node, moment, started);
+    const variables = run.variables.of(node, moment, this.startOf(node, moment));
     /** @param {string} meaning */
     const find = (meaning) => variables.find((variable) => variable.meaning === meaning);
     /** @param {string} meaning */
@@ -81,7 +121,10 @@ export class Cluster {
     return {
       id, node, name: run.names[node], status, term, vote, log, covered, commit, applied, variables,
       last: covered + log.length,
-      isScripted: run.file.scripted?.includes(node) ?? false,
+      isScripted,
+      /** The IDs in its saved configuration; undefined if the membership is fixed. */
+      voters: isScripted ? undefined : run.file.voters?.findLast((one) => one.node === node && one.at_us <= moment.time)?.voters,
+      membership: /** @type {"voter" | "learner" | "nonVoter"} */ ("voter"),
       isCutFrom: peers.map((_, peer) => (cutOffFrom & (1 << peer)) !== 0),
       votes: status === "candidate" ? peers.map(hasVoted) : [],
       timer: status === "follower" || status === "candidate" ? this.remainder(node, find("Timer"), moment.time) : 0,

@@ -14,8 +14,9 @@
  * @property {Group[]} [groups]
  * @property {Stay[]} [stays]
  * @property {{shard: number, messages: number[], operations: number[], moments_us: number[]}} [shard_story]
- * @property {{steps: number[], attempts: {client: number, number: number, decision: [number, boolean] | null,
- *   locks: {shard: number, keys: string[], from: number, to: number | null}[]}[]}} [protocol]
+ * @property {Protocol} [protocol]
+ * @property {{at_us: number, node: number, voters: number[], entry: [index: number, term: number] | null}[]} [voters]
+ * @property {LockEvent[]} [locks]
  * @property {number[]} [scripted]
  * @property {string[]} texts
  * @property {Record<"at" | "node" | "kind" | "other" | "name" | "text" | "link" | "cause" | "first" | "count", number[]>
@@ -46,6 +47,13 @@
  *   chain: number[], elsewhere: [number, string] | null}} Verdict
  * @typedef {{number: number, text: string, called: number, returned: number | null, entry: number | null,
  *   is_proof: boolean, order: number | null}} Operation
+ * @typedef {{steps: number[], operations?: number[],
+ *   attempts: {client: number, number: number, id?: string, decision: [number, boolean] | null,
+ *     locks: {shard: number, keys: string[], from: number, to: number | null}[]}[],
+ *   doubts?: {group: string, shard: number, is_about_locks: boolean, from: number, to: number | null}[],
+ *   calls?: {node: number, text: string, called_us: number, returned_us: number | null}[]}} Protocol
+ * @typedef {{at_us: number, node: number, resource: number, token?: string,
+ *   step: "waits" | "acquired" | "is_held" | "is_not_held" | "releases" | "released" | "accepted" | "rejected"}} LockEvent
  * @typedef {{letter: string, first: number, servers: number}} Group
  * @typedef {{shard: number, number: number, group: string}
  *   & Record<"assigned_us" | "installed_us" | "frozen_us" | "deleted_us", number | null>} Stay
@@ -54,7 +62,8 @@
 /**
  * @typedef {object} Outcome What `labscenario run` prints.
  * @property {{seed: number, servers: number, clients?: number, duration_us: number, latency_us: number, stage?: string | null,
- *   start_us?: number}} header The scenario's times count from `start_us`.
+ *   system?: "raft" | "service" | "lock" | "sharded", features?: string[], start_us?: number}} header
+ *   `system` and `features` are from the table of stages. The scenario's times count from `start_us`.
  * @property {string} hash
  * @property {Verdict | null} failure
  * @property {{submit: boolean, restart: boolean, standard_messages: boolean}} supports
@@ -64,7 +73,7 @@
  * @property {TraceFile} trace
  *
  * @typedef {{line: number, text: string, what: string, verb: string, due_us: number, at_us: number | null,
- *   skipped: string | null, pending: boolean, nodes?: number[], leader: number | null, message: string | null,
+ *   skipped: string | null, pending: boolean, nodes?: number[], leader: number | null, message: string | null, is_on_copy?: boolean,
  *   key?: string | null, command: string | null, accepted: {index: number, term: number, command: string} | null}} ScenarioAction
  */
 

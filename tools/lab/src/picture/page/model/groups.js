@@ -27,14 +27,21 @@ export function groupAt(run, group, moment) {
 }
 
 /**
+ * The shards whose status or locks the trace cannot tell.
+ * @param {Run} run
+ * @param {Moment} moment
+ */
+export const doubtsAt = (run, { event }) => (run.file.protocol?.doubts ?? []).filter(({ from, to }) => from <= event && event < (to ?? Infinity));
+
+/**
  * The attempts that hold locks.
  * @param {Run} run
  * @param {Moment} moment
  */
 export function attemptsInDoubt(run, { event }) {
-  return (run.file.protocol?.attempts ?? []).flatMap(({ client, number, decision, locks: all }) => {
+  return (run.file.protocol?.attempts ?? []).flatMap(({ client, number, id, decision, locks: all }) => {
     const locks = all.filter(({ from, to }) => from <= event && event < (to ?? Infinity));
-    return locks.length === 0 ? [] : { client, number, locks, isCommit: decision && decision[0] <= event ? decision[1] : undefined };
+    return locks.length === 0 ? [] : { client, id: id || String(number), locks, isCommit: decision && decision[0] <= event ? decision[1] : undefined };
   });
 }
 

@@ -51,6 +51,7 @@ export class Network {
   readMessages() {
     const { run } = this;
     const duplications = run.fired.filter(({ verb }) => verb === "duplicate");
+    const onCopies = run.fired.filter(({ is_on_copy }) => is_on_copy);
     /** @type {Message[][]} By send event: the message, followed by its duplicates. */
     const messages = new Array(run.length);
     for (let event = 0; event < run.length; event++) {
@@ -65,7 +66,9 @@ export class Network {
       const copies = messages[run.sending[event]];
       if (!copies || (kind !== KIND.HELD && kind !== KIND.LOST && kind !== KIND.RECEIVED)) continue;
       if (!copies.some(isUnfinished)) copies.push(this.messageOf(run.sending[event]));
-      const message = /** @type {Message} */ (copies.find(isUnfinished));
+      const action = onCopies.findIndex((one) => one.at <= at && one.message === this.names.get(run.sending[event]));
+      if (action >= 0) onCopies.splice(action, 1);
+      const message = /** @type {Message} */ (action >= 0 ? copies.findLast(isUnfinished) : copies.find(isUnfinished));
       message[kind === KIND.HELD ? "held" : kind === KIND.LOST ? "lost" : "received"] = at;
       if (!run.scenario && message.held === Infinity && at > message.sent) message.delay = at - message.sent;
     }

@@ -2,6 +2,7 @@
 import { Clients } from "./clients.js";
 import { Cluster } from "./cluster.js";
 import { KIND, WHAT, legacyFacts, partitionPoint, totals } from "./file.js";
+import { Locks } from "./lock.js";
 import { Network } from "./network.js";
 import { Variables } from "./variables.js";
 /** @import { Outcome, TraceFile } from "./file.js" */
@@ -104,6 +105,8 @@ export class Run {
     this.cluster = new Cluster(this, facts);
     /** @type {Network} */
     this.network = new Network(this);
+    /** @type {Locks} */
+    this.locks = new Locks(this);
     /** @type {Clients} */
     this.clients = new Clients(this);
   }

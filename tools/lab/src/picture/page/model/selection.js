@@ -24,7 +24,7 @@ import { compareOrders } from "./hits.js";
  * @property {Code | null} code
  * @property {string} hitLine The line whose hits are listed; empty for none.
  * @property {number | null} index The log index that is followed.
- * @property {number} group The position among the run's groups of the one that has that log.
+ * @property {number} group The position among the run's groups of the one that has that log, or else the last selected server.
  * @property {number | null} shard The shard that is followed.
  * @property {"story" | "messages" | "events"} tab
  * @property {"shards" | "cluster" | "diagram"} mode

@@ -1,5 +1,5 @@
 // The state of a run at one moment. Every pane draws from it, so that no two can disagree.
-import { attemptsInDoubt, groupAt } from "./groups.js";
+import { attemptsInDoubt, doubtsAt, groupAt } from "./groups.js";
 /** @import { Group } from "./file.js" */
 /** @import { Message } from "./network.js" */
 /** @import { Moment, Run } from "./run.js" */
@@ -25,6 +25,9 @@ export function stateAt(run, moment, group = run.groups[0]) {
     },
     get groups() {
       return run.groups.map((one) => groupAt(run, one, moment));
+    },
+    get doubts() {
+      return doubtsAt(run, moment);
     },
     get attempts() {
       return attemptsInDoubt(run, moment);

@@ -54,10 +54,13 @@ export class Variables {
     /** The `path:line` of sends, receipts, saves and applies, by event. */
     this.locations = new Map(sources && Array.from(totals(sources.event), (event, place) => [event, sources.lines[sources.line[place]]]));
     this.histories = names.map(() => new Map());
+    /** @type {number[]} The first write of each watched value. */
+    this.creations = [];
     let isInitial = false;
     this.columns.field.forEach((field, write) => {
       const begins = variables?.writes.begins[write];
       if (begins) isInitial = begins === 2;
+      if (begins === 2) this.creations.push(write);
       this.fields[field].isConstant &&= isInitial;
       const histories = this.histories[this.columns.node[write]];
       if (!histories.has(field)) histories.set(field, []);

@@ -8,6 +8,7 @@ import { isAboutWaiting, reportElements } from "./report.js";
 /**
  * @typedef {object} Status What `cargo lab play` knows about the run on the page.
  * @property {string} [scenario] The name of its file.
+ * @property {boolean} isStale True if the run is not of the latest build.
  * @property {string} code The options that select the code; empty for the student's.
  * @property {"running" | "building" | "broken" | "recorded" | "disconnected" | "expired"} state
  */
@@ -21,8 +22,8 @@ export function drawHeader(run, status) {
   const title = status?.scenario ?? (about ? say(about.counts_lines ? words.history : words.title, about) : "");
   if (render(byId("title"), title, () => [title]) && title) document.title = `${title} – raftlab`;
   // A pass says nothing about code that has changed since.
-  const isCurrent = !status || status.state === "running" || status.state === "recorded";
-  byId("passed").hidden = !run || Boolean(run.verdict ?? run.scenario) || !isCurrent;
+  const isCurrent = !status || (!status.isStale && (status.state === "running" || status.state === "recorded"));
+  byId("passed").hidden = !run || Boolean(run.verdict) || !isCurrent;
   render(set(byId("build"), { hidden: !status, "data-state": status?.state ?? false }), status?.state, () =>
     (status ? [say(words.states[status.state], { code: status.code || words.yourCode })] : []));
   // Only tests can be rerun, not histories or the book's examples.

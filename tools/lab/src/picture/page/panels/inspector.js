@@ -1,4 +1,4 @@
-// The selected node: a server's watched variables or inferred state, or a client's operations. In a sharded run, the
+// The selected node: its watched variables, and a server's inferred state or a client's operations. In a sharded run, the
 // groups follow.
 import { termColour } from "../cluster/ring.js";
 import { button, byId, html, render, scrollToItem, set, withCode } from "../dom.js";
@@ -44,19 +44,23 @@ export class Inspector {
     const { node, run, state: { servers } } = page;
     const server = servers.find((one) => one.node === node);
     const nodes = [...servers.map((one) => one.node), ...run.clients.nodes];
+    const others = run.groups.filter(({ first }) => first !== servers[0].node);
     this.drawGroups();
-    render(byId("nodes"), [nodes, node, run.names], () => nodes.map((one, place) =>
-      button(run.names[one], () => page.dispatch({ type: "node", node: one }), { "aria-pressed": String(one === node), "aria-keyshortcuts": place })));
+    render(byId("nodes"), [nodes, node, run.names], () => [
+      ...nodes.map((one, place) =>
+        button(run.names[one], () => page.dispatch({ type: "node", node: one }), { "aria-pressed": String(one === node), "aria-keyshortcuts": place })),
+      ...others.map((group) =>
+        button(group.letter, () => page.dispatch({ type: "node", node: group.first }), { "aria-pressed": "false", title: say(words.group, group) })),
+    ]);
     byId("inferred").hidden = !server;
     byId("scripted").hidden = !server?.isScripted;
     const [from, to] = run.variables.gap;
     const isInGap = server !== undefined && run.variables.isInGap(page.time);
     render(set(byId("gap"), { hidden: !isInGap }), [from, to], () => [say(words.variablesGap, { from: seconds(from), to: seconds(to) })]);
-    set(byId("variables"), { "data-stale": server?.status === "crashed" });
-    if (server) {
-      this.drawInferred(server, servers);
-      this.drawVariables(server);
-    } else this.drawOperations(node);
+    set(byId("variables"), { "data-stale": run.cluster.faultOf(node, page.state.moment) === "crashed" });
+    this.drawVariables(server?.variables ?? run.variables.of(node, page.state.moment, run.cluster.startOf(node, page.state.moment)));
+    if (server) this.drawInferred(server, servers);
+    this.drawOperations(node);
     if (byId("output").hasAttribute("open")) this.drawOutput(node);
     if (set(byId("threads"), { hidden: !page.run.execution.data }).hasAttribute("open")) this.drawThreads(node);
   }
@@ -86,29 +90,47 @@ export class Inspector {
     const operations = page.run.clients.history(node, page.state.moment, RECENT.count).reverse();
     // The calls of a lock or a controller are not recorded as operations.
     const isRecorded = page.run.clients.operations[node].length > 0;
-    render(byId("variables"), [isRecorded, operations], () => !isRecorded ? [] : [
+    render(byId("history"), [isRecorded, operations], () => !isRecorded ? [] : [
       html("div", { class: "row heading" }, html("h2", {}, words.operations)),
-      html("ol", { id: "operations", class: "list" }, ...operations.map(({ number, text, event, isPending, isProof }) =>
+      html("ol", { id: "operations", class: "list" }, ...operations.map(({ number, text, event, isPending, isCutShort, isProof }) =>
         html("li", { "data-proof": isProof }, html("button", { type: "button", class: "item", click: () => page.dispatch({ type: "event", event }) },
-          html("small", {}, `#${number}`), html("code", {}, text), isPending ? html("small", {}, words.waiting) : "")))),
+          html("small", {}, `#${number}`), html("code", {}, text), isPending || isCutShort ? html("small", {}, isPending ? words.waiting : words.cutShort) : "")))),
       operations.length === 0 ? html("p", { class: "hint" }, words.noOperations) : "",
     ]);
   }
 
-  /** @param {Server} server */
-  drawVariables({ variables }) {
+  /** @param {Variable[]} current */
+  drawVariables(current) {
     const { page } = this;
-    const latest = Math.max(...variables.map((variable) => variable.latest));
+    const starting = this.startingVariables(current);
+    const variables = [...current, ...starting];
+    const latest = Math.max(...current.map((variable) => variable.latest));
     const list = byId("variables");
     const mentioned = this.mentioned();
-    const isNew = render(list, [page.revision, page.node, latest, [...mentioned], page.selection.write, this.expanded], () =>
+    const { shard } = page.selection;
+    /** @param {Variable} variable The shard that is followed comes first. */
+    const rank = (variable) => (variable.name.includes(`[${shard}]`) ? 0 : rankOf(variable));
+    const isNew = render(list, [page.revision, page.node, latest, starting.length, [...mentioned], page.selection.write, shard, this.expanded], () =>
       // The service starts after its Raft, and is what its author wants to see first.
       [...new Set(variables.map(({ owner }) => owner))].reverse().flatMap((owner) => [
-        html("div", { class: "row heading" }, html("h2", {}, owner), html("small", {}, words.clickValue)),
-        html("dl", {}, ...variables.filter((one) => one.owner === owner).sort((one, other) => rankOf(one) - rankOf(other))
+        html("div", { class: "row heading" }, html("h2", {}, owner), html("small", {}, starting.some((one) => one.owner === owner) ? words.onceCreated : words.clickValue)),
+        html("dl", {}, ...variables.filter((one) => one.owner === owner).sort((one, other) => rank(one) - rank(other))
           .map((one) => this.row(one, variables, latest, mentioned))),
       ]));
     if (isNew) scrollToItem(byId("state"), list.querySelector("[aria-current]"));
+  }
+
+  /**
+   * The first values of a state that the open code is still building, as a service does when it restores a snapshot.
+   * @param {Variable[]} current
+   */
+  startingVariables(current) {
+    const { run, node, selection, state: { moment } } = this.page;
+    const { variables } = run;
+    const writes = run.steps.activations[positionOf(selection)?.activation ?? -1]?.writes ?? [];
+    const creation = variables.creations.find((write) => write >= moment.writes && variables.columns.node[write] === node && writes.some(([, own]) => own === write));
+    if (creation === undefined) return [];
+    return variables.of(node, variables.momentOf(creation), run.cluster.startOf(node, moment)).filter(({ owner }) => current.every((one) => one.owner !== owner));
   }
 
   /** The words in the selected event, and in the arguments of the calls that are shown. They may be keys of a map. */

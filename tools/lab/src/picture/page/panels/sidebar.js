@@ -81,7 +81,7 @@ export class Sidebar {
         if (event !== sent) return html("li", {}, summary);
         const source = run.variables.locations.get(event) ? button(words.source, () => page.dispatch({ type: "codeOfEvent", event }), { class: "link" }) : "";
         return html("li", { "aria-current": "true" }, summary, html("code", {}, run.textOf(event)),
-          html("div", { class: "row" }, ...(page.host.messageActions?.(event, status) ?? []), source));
+          html("div", { class: "row" }, ...(page.host.messageActions?.(event, status, rows.filter((one) => one.event === event && ["moving", "held"].includes(one.status)).length > 1) ?? []), source));
       }),
       all.length === 0 ? html("li", { class: "hint" }, words.noMessages) : "",
       all.length > rows.length ? html("li", { class: "hint" }, say(words.more, { count: all.length - rows.length })) : "",

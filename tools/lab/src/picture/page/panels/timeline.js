@@ -1,4 +1,4 @@
-// The playback controls, and a slider over the whole run: the servers' terms and roles, and the clients' operations.
+// The playback controls, and a slider over the whole run: the servers' terms and roles, and the clients' operations or locks.
 import { termColour } from "../cluster/ring.js";
 import { byId, field, html, iconButton, render, set, svg } from "../dom.js";
 import { ROLES } from "../model/file.js";
@@ -59,7 +59,7 @@ export class Timeline {
   /** @param {Run} run */
   shapes(run) {
     const callers = new Set(run.file.operations.map(({ called }) => run.node[called]));
-    const nodes = [...run.names.keys()].filter((node) => run.isServer(node) || callers.has(node));
+    const nodes = [...run.names.keys()].filter((node) => run.isServer(node) || callers.has(node) || run.locks.tenures[node].length > 0);
     const bottom = Math.max(Math.min(nodes.length * TIMELINE.lane, TIMELINE.lanes), 2 * TIMELINE.lane);
     const height = bottom / nodes.length;
     set(this.picture, { height: bottom + 16 });
@@ -72,7 +72,7 @@ export class Timeline {
     const power = 10 ** Math.floor(Math.log10(run.end / 6));
     const tick = power * ([1, 2, 5].find((factor) => run.end / (factor * power) <= 6) ?? 10);
     for (let time = 0; time <= run.end; time += tick) {
-      shapes.push(svg("text", { x: this.x(time), y: bottom + 10 }, run.file.run.counts_lines ? String(time / 1e3) : `${time / 1e6} s`));
+      shapes.push(svg("text", { x: this.x(time), y: bottom + 10 }, run.file.run.counts_lines ? String(time / 1e3) : `${Number((time / 1e6).toPrecision(6))} s`));
     }
     shapes.push(...run.fired.map(({ at }) => svg("circle", { cx: this.x(at), cy: -5, r: 3 })));
     if (run.verdict) shapes.push(svg("line", { class: "failure", x1: this.x(run.verdict.at_us), x2: this.x(run.verdict.at_us), y1: -8, y2: bottom }));
@@ -97,6 +97,7 @@ function timelineBars(run, nodes) {
   };
   for (const node of nodes) {
     for (const { from, to, isUp, term, role } of run.stretches[node]) add(node, from, to, isUp ? ROLES[role] : "crashed", termColour(term));
+    for (const { from, to, phase } of run.locks.tenures[node]) add(node, from, Math.min(to, run.end), phase, "", 2);
   }
   // The operations that cannot be ordered are drawn last, and wide enough to find.
   for (const [operations, look, least] of /** @type {const} */ ([[run.file.operations, "operation", 2], [run.proof, "proof", 14]])) {
