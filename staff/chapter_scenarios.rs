@@ -14,13 +14,14 @@ use serde_json::Value;
 fn play(name: &str) -> TraceFile {
     let program = env::var("SCENARIO_RUNNER").unwrap_or(env!("CARGO_BIN_EXE_labscenario").into());
     let file = File::open(format!("{}/../../handouts/scenarios/{name}.scenario", env!("CARGO_MANIFEST_DIR")));
-    let output = Command::new(program).arg("run").stdin(file.unwrap()).output().unwrap();
-    let result: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let output =
+        Command::new(program).arg("run").stdin(file.expect("the book has it")).output().expect("it is built");
+    let result: Value = serde_json::from_slice(&output.stdout).expect("it prints JSON");
     assert!(result["failure"].is_null(), "{}", result["failure"]["report"]);
-    for action in result["actions"].as_array().unwrap() {
+    for action in result["actions"].as_array().expect("it is a list") {
         assert!(action["skipped"].is_null(), "{action}");
     }
-    TraceFile::read(&result["trace"].to_string()).unwrap()
+    TraceFile::read(&result["trace"].to_string()).expect("the run was recorded")
 }
 
 /// Each event other than a receipt, as its node's name and its description.

@@ -207,20 +207,21 @@ struct Worker {
 impl Worker {
     fn start() -> Worker {
         let program = env::var("SCENARIO_RUNNER").unwrap_or(env!("CARGO_BIN_EXE_labscenario").into());
-        let probe = Command::new(&program).arg("probe").output().unwrap();
+        let probe = Command::new(&program).arg("probe").output().expect("it is built");
         let mut command = Command::new(&program);
-        let mut child = command.arg("worker").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        let output = BufReader::new(child.stdout.take().unwrap());
-        Worker { child, output, support: serde_json::from_slice(&probe.stdout).unwrap() }
+        let mut child =
+            command.arg("worker").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it is built");
+        let output = BufReader::new(child.stdout.take().expect("it is piped"));
+        Worker { child, output, support: serde_json::from_slice(&probe.stdout).expect("it prints JSON") }
     }
 
     fn run(&mut self, scenario: &str, for_stalls: bool) -> Reply {
         let wanted = json!({ "until": Duration::MAX, "for_stalls": for_stalls });
         let request = json!({ "scenario": scenario, "support": self.support, "wanted": wanted });
-        writeln!(self.child.stdin.as_mut().unwrap(), "{request}").unwrap();
+        writeln!(self.child.stdin.as_mut().expect("it is piped"), "{request}").expect("it is running");
         for line in (&mut self.output).lines() {
-            if let Some(reply) = line.unwrap().strip_prefix("labscenario reply: ") {
-                return serde_json::from_str(reply).unwrap();
+            if let Some(reply) = line.expect("it prints text").strip_prefix("labscenario reply: ") {
+                return serde_json::from_str(reply).expect("it prints JSON");
             }
         }
         panic!("this scenario ended the process:\n{scenario}");
@@ -246,7 +247,8 @@ fn try_seed(worker: &mut Worker, stage: &'static StageRules, seed: u64) -> (Stri
     let mut reply = worker.run(&generator.text, seed.is_multiple_of(3));
     if reply.failure.is_none() {
         generator.draw_at_sites(&reply.sites);
-        let end = generator.text.parse::<Scenario>().unwrap().settings.duration - Duration::from_millis(1);
+        let end = generator.text.parse::<Scenario>().expect("each line was checked").settings.duration
+            - Duration::from_millis(1);
         generator.add(&Step::new(end, Action::Finish).to_string());
         reply = worker.run(&generator.text, false);
     }

@@ -413,7 +413,7 @@ fn lasting_cuts_need_a_connected_majority_which_keeps_its_leader_unless_others_r
 
 /// The `protocol` section and the `stays` of a scenario's trace.
 fn shard_states(body: &str) -> (Value, Value) {
-    let trace = serde_json::to_value(record(body).trace).unwrap();
+    let trace = serde_json::to_value(record(body).trace).expect("it is plain data");
     (trace["protocol"].clone(), trace["stays"].clone())
 }
 

@@ -12,7 +12,7 @@ pub(super) enum OptionalWorkload {
     Reads,
     /// A server is added. Then an isolated leader and its successor each remove one.
     Changes,
-    /// Gets while the servers replay their logs, and at an isolated leader.
+    /// Gets at an isolated leader, and while the servers replay their logs.
     Gets,
     /// Swaps that compete, fail, or involve the empty value.
     Swaps,
@@ -37,7 +37,7 @@ impl OptionalWorkload {
         match self {
             OptionalWorkload::Reads => "reads across a failover",
             OptionalWorkload::Changes => "membership changes",
-            OptionalWorkload::Gets => "gets after a power failure",
+            OptionalWorkload::Gets => "gets at new leaders",
             OptionalWorkload::Swaps => "competing swaps",
             OptionalWorkload::Lock => "a paused holder",
         }
@@ -54,14 +54,17 @@ impl OptionalWorkload {
                 (50, submit("a")),
                 (100, submit("b")),
                 (150, on_all(Action::Read)),
-                (200, failover()),
-                (200, on_all(Action::Read)),
-                // The new leader has yet to commit an entry of its own.
                 (250, on_all(Action::Read)),
-                (250, submit("c")),
+                (300, failover()),
                 (300, on_all(Action::Read)),
-                (350, vec![Action::HealAll]),
+                // The new leader has yet to commit an entry of its own.
                 (350, on_all(Action::Read)),
+                (350, submit("c")),
+                (350, vec![Action::Read(Target::Leader)]),
+                (400, on_all(Action::Read)),
+                (450, vec![Action::HealAll]),
+                (450, on_all(Action::Read)),
+                (600, submit("d")),
             ],
             OptionalWorkload::Changes => {
                 let change =
@@ -86,15 +89,18 @@ impl OptionalWorkload {
                 ]
             }
             OptionalWorkload::Gets => vec![
-                (50, vec![put(0, 11), append(0, 12), get(1)]),
-                (200, on_all(Action::Restart)),
-                (250, vec![append(1, 13), get(0)]),
-                (300, vec![get(0)]),
-                (400, vec![get(0), append(1, 14)]),
-                (500, failover()),
-                (500, vec![append(1, 15)]),
-                (900, vec![get(0)]),
-                (950, vec![Action::HealAll]),
+                (50, vec![put(0, 11), get(1)]),
+                (150, failover()),
+                (150, vec![append(1, 12)]),
+                (550, vec![get(0)]),
+                (600, vec![Action::HealAll]),
+                (800, on_all(Action::Restart)),
+                // The new leader applies the whole log once it has committed this append.
+                (850, vec![append(1, 13)]),
+                (950, vec![get(0)]),
+                // A stall lasts until a save, which thus comes after a get has given up waiting.
+                (2_200, vec![append(1, 14)]),
+                (2_250, vec![get(1)]),
             ],
             OptionalWorkload::Swaps => swaps(),
             OptionalWorkload::Lock => lock(),

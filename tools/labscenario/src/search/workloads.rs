@@ -36,6 +36,10 @@ impl Workload {
             Workload::Cluster(workload) => {
                 settings.latency = 5 * MS;
                 settings.servers = servers;
+                if workload == ClusterWorkload::Optional(OptionalWorkload::Gets) {
+                    // A snapshot would leave nothing to replay.
+                    settings.limit = None;
+                }
                 if stage.has(Feature::Membership) {
                     // One more server is there to be added.
                     settings.servers = (servers + 1).min(7);

@@ -79,12 +79,14 @@ export class Logs {
           ...Object.entries(marks).map(([mark, isHere]) => (isHere ? html("i", { class: `mark ${mark}` }) : "")))))),
     ]);
     const hasIndexes = run.variables.has("Next");
-    render(this.legend, hasIndexes, () => [
+    const hasVoters = run.cluster.configurations.size > 0;
+    render(this.legend, [hasIndexes, hasVoters], () => [
       legendItem(words.stored, { class: "entry stored", "--term": termColour(1) }),
       legendItem(words.applied, { class: "entry applied", "--term": termColour(1) }),
       legendItem(words.commitIndex, { class: "mark commit" }),
       ...(hasIndexes ? [legendItem(words.matchIndex, { class: "mark match" }), legendItem(words.nextIndex, { class: "mark next" })] : []),
       words.entryKey,
+      hasVoters ? html("span", {}, words.configurationKey) : "",
     ]);
   }
 
@@ -107,7 +109,7 @@ export class Logs {
     const title = [command, isCovered ? words.inSnapshot : `${words.term} ${term || words.unknown}`, words[status]].filter(Boolean).join(", ");
     const attributes = { class: `entry ${status}`, "--term": termColour(term), "data-voters": voters !== undefined, title };
     const label = isCovered ? "s" : String(term || words.unknown);
-    const parts = [html("b", { "--digits": label.length }, label), html("span", { "--digits": voters?.length ?? false }, voters ? `{${voters.join("")}}` : command)];
+    const parts = [html("b", { "--digits": label.length }, label), html("span", { "--digits": voters?.length ?? false }, voters ? voters.join("") : command)];
     if (!this.follow) return html("div", { ...attributes, role: "img" }, ...parts);
     return html("button", { ...attributes, type: "button", click: () => this.follow?.(index) }, ...parts);
   }

@@ -11,7 +11,7 @@ import LOOK from "../theme.json" with { type: "json" };
 /** @import { State } from "../model/state.js" */
 
 /**
- * @typedef {{x: number, y: number}} Point
+ * @typedef {{x: number, y: number, isClient?: boolean}} Point
  * @typedef {{node(node: number): void, link(one: number, other: number): void, message(sent: number): void}} Clicks
  */
 
@@ -96,7 +96,7 @@ export class Ring {
     }
     const lowest = Math.max(...servers.map(({ node }) => this.centres[node].y));
     const width = Math.min((2 * radius + 108) / clients.length, CLIENT.width);
-    clients.forEach(({ node }, place) => (this.centres[node] = { x: (place - (clients.length - 1) / 2) * width, y: lowest + CLIENT.distance }));
+    clients.forEach(({ node }, place) => (this.centres[node] = { x: (place - (clients.length - 1) / 2) * width, y: lowest + CLIENT.distance, isClient: true }));
     const bottom = lowest + (clients.length > 0 ? CLIENT.distance + CLIENT.height / 2 : 64);
     render(this.clients, [clients, radius, selected?.node], () => clients.map((one) => this.client(one, width - 8, one.node === selected?.node, run.locks.resources.length > 1)));
     set(this.picture, {
@@ -176,7 +176,9 @@ export class Ring {
    */
   along(message, progress) {
     const { angle, length } = this.heading(message);
-    const { x, y } = this.centres[message.from];
+    const { x } = this.centres[message.from];
+    // Between a client and the resource, a message passes above the other clients.
+    const y = this.centres[message.from].y - (this.centres[message.from].isClient && this.centres[message.to].isClient ? CLIENT.height * 0.8 : 0);
     const margin = Math.min(SERVER_RADIUS + 23, length / 3);
     const [ahead, aside] = [margin + progress * (length - 2 * margin), 8];
     const [cos, sin] = [Math.cos(angle), Math.sin(angle)];
@@ -233,7 +235,7 @@ export class Ring {
     const box = html("div", {
       class: "client", title: lines.join(", ") || name, pointerdown: () => this.clicks?.node(node), "data-status": status,
       "data-selected": isSelected, "data-pending": latest?.isPending ?? lock?.phase === "waiting", "data-proof": latest?.isProof ?? false,
-      "data-holds": lock?.phase === "holding" && lock.isHeld !== false, "data-rejected": lock?.reply?.isAccepted === false,
+      "data-lock": lock !== undefined, "data-holds": lock?.phase === "holding" && lock.isHeld !== false, "data-rejected": lock?.reply?.isAccepted === false,
     }, html("b", {}, name, status === "running" ? "" : html("em", {}, ` ${words[status]}`)), ...lines.map((line) => html("span", {}, line)));
     return svg("foreignObject", { x: x - width / 2, y: y - CLIENT.height / 2, width, height: CLIENT.height }, box);
   }

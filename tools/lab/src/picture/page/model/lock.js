@@ -44,7 +44,8 @@ export class Locks {
    * @param {number} node
    * @param {Moment} moment
    */
-  at(node, { time }) {
+  at(node, moment) {
+    const { time } = moment;
     if (this.events[node].length === 0) return undefined;
     const past = this.events[node].filter(({ at_us }) => at_us <= time);
     const tenure = this.tenures[node].findLast(({ from, to }) => from <= time && time < to);
@@ -56,8 +57,8 @@ export class Locks {
       isResource, phase: tenure?.phase, token: tenure?.token ?? "",
       /** Counts the run's locks from 1. */
       number: this.resources.indexOf(this.events[node][0].resource) + 1,
-      /** The last result of `is_held`, if the test has called that. */
-      isHeld: asked && asked.step === "is_held",
+      /** The last result of `is_held`, if the test has called that. A paused client's is out of date. */
+      isHeld: !asked || this.run.cluster.faultOf(node, moment) ? undefined : asked.step === "is_held",
       reply: reply && { isAccepted: reply.step === "accepted", client: this.run.names[reply.node], token: reply.token ?? "" },
     };
   }

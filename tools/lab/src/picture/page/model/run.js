@@ -392,6 +392,9 @@ export class Run {
   findViolation() {
     if (!this.verdict || this.length === 0) return null;
     const culprit = this.verdict.chain.at(-1);
+    // Among a lock's many polls, only the report knows which event matters.
+    const [told] = this.verdict.told.at(-1) ?? [];
+    if (this.file.locks && told !== undefined) return told;
     const last = culprit ?? this.proof.at(-1)?.returned ?? Math.max(this.lastBefore(this.verdict.at_us), 0);
     const event = this.kind.findLastIndex((kind, one) => one <= last && kind !== KIND.NOTE && (culprit === undefined || this.node[one] === this.node[culprit]));
     return event < 0 ? null : event;

@@ -127,9 +127,9 @@ export class Inspector {
   startingVariables(current) {
     const { run, node, selection, state: { moment } } = this.page;
     const { variables } = run;
-    const writes = run.steps.activations[positionOf(selection)?.activation ?? -1]?.writes ?? [];
-    const creation = variables.creations.find((write) => write >= moment.writes && variables.columns.node[write] === node && writes.some(([, own]) => own === write));
-    if (creation === undefined) return [];
+    const creation = variables.creations.find((write) => write >= moment.writes && variables.columns.node[write] === node);
+    if (!positionOf(selection) || creation === undefined) return [];
+    if (run.cluster.startOf(node, variables.momentOf(creation)) !== run.cluster.startOf(node, moment)) return [];
     return variables.of(node, variables.momentOf(creation), run.cluster.startOf(node, moment)).filter(({ owner }) => current.every((one) => one.owner !== owner));
   }
 
