@@ -503,7 +503,8 @@ fn the_books_scenarios_pass_without_skips_and_with_one_hash_in_both_modes() {
     }
 }
 
-/// The hashes are the ones that commit 5690639b printed, or 8b0af254 for the clients and dcfeccf8 for the stall.
+/// The hashes are the ones that commit 5690639b printed, or 8b0af254 for the clients, dcfeccf8 for the stall, and c09d42f7
+/// for the locks.
 #[test]
 fn a_released_scenario_makes_the_same_run() {
     for (name, hash) in [
@@ -511,6 +512,7 @@ fn a_released_scenario_makes_the_same_run() {
         ("figure-8", "ae282923729fa381"),
         ("clients", "fdcc1773f6c1b656"),
         ("stall-by-function", "191dd13f7ea71d42"),
+        ("locks", "1bc2c968b8f4b863"),
     ] {
         let checked = program(&["check", &format!("../../staff/released/{name}.scenario")], b"");
         assert!(checked.status.success() && checked.stderr.is_empty(), "{checked:?}");

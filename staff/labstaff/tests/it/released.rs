@@ -91,6 +91,21 @@ fn a_trace_file_keeps_its_outline() {
     assert_eq!(row_at(195).changes, ["voted_for: Some(1) -> None"]);
 }
 
+/// The file is from commit c09d42f7.
+#[test]
+fn a_trace_file_keeps_its_locks_and_decisions() {
+    let (_, file) = PackedTrace::read(&workspace().join("staff/released/locks.trace")).expect("it is read");
+    let stored: Value = serde_json::from_str(&file.write()).expect("it is JSON");
+    let attempt = &stored["protocol"]["attempts"][0];
+    assert_eq!(attempt["decision"], serde_json::json!([458, true]));
+    assert_eq!(
+        attempt["locks"][1],
+        serde_json::json!({ "shard": 7, "keys": ["k7"], "from": 434, "to": null })
+    );
+    // The page tells by this that the locks follow from replies.
+    assert!(stored["protocol"]["doubts"].is_null());
+}
+
 /// The file is from commit 0418c989.
 #[test]
 fn a_trace_file_keeps_its_gap_and_its_arms() {

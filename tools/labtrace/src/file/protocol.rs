@@ -18,8 +18,8 @@ pub(super) struct Protocol {
     #[serde(default)]
     operations: Vec<usize>,
     attempts: Vec<Attempt>,
-    #[serde(default)]
-    doubts: Vec<Doubt>,
+    /// `None` in a file whose locks and decisions follow only from replies.
+    doubts: Option<Vec<Doubt>>,
     #[serde(default)]
     calls: Vec<ControllerCall>,
 }
@@ -54,8 +54,11 @@ impl Protocol {
             }
             messages.push((place, message.call, request));
         }
-        let mut protocol =
-            Protocol { doubts: states.doubts, calls: trace.controller_calls.clone(), ..Protocol::default() };
+        let mut protocol = Protocol {
+            doubts: Some(states.doubts),
+            calls: trace.controller_calls.clone(),
+            ..Protocol::default()
+        };
         for (place, _, request) in messages.into_iter().filter(|(_, call, _)| !refused.contains(call)) {
             if request.action.attempt().is_some() || request.action.configuration().is_some() {
                 protocol.steps.push(place);

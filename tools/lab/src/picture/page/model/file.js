@@ -50,7 +50,7 @@
  * @typedef {{steps: number[], operations?: number[],
  *   attempts: {client: number, number: number, id?: string, decision: [number, boolean] | null,
  *     locks: {shard: number, keys: string[], from: number, to: number | null}[]}[],
- *   doubts?: {group: string, shard: number, is_about_locks: boolean, from: number, to: number | null}[],
+ *   doubts?: {group: string, shard: number, is_about_locks: boolean, from: number, to: number | null}[] | null,
  *   calls?: {node: number, text: string, called_us: number, returned_us: number | null}[]}} Protocol
  * @typedef {{at_us: number, node: number, resource: number, token?: string,
  *   step: "waits" | "acquired" | "is_held" | "is_not_held" | "releases" | "released" | "accepted" | "rejected"}} LockEvent
