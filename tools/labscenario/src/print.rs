@@ -66,7 +66,12 @@ impl Display for Step {
                 let ordinal = if *ordinal > 1 { format!(" {ordinal}") } else { String::new() };
                 write!(f, " {server} {file}:{line}{ordinal} for {span:?}")
             }
-            action => action.targets().iter().try_for_each(|server| write!(f, " {server}")),
+            action => {
+                for node in action.targets() {
+                    write!(f, " {node}")?;
+                }
+                Ok(())
+            }
         }
     }
 }

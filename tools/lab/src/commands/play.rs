@@ -81,7 +81,8 @@ impl PlayArguments {
             Some(file) => Subject::of_file(Path::new(file)),
             None => Subject::of(&self.new_scenario()),
         };
-        needed.max(Subject::of_stage(StageRules::implied(true)))
+        let with_clients = Subject::of_stage(StageRules::implied(true));
+        if with_clients.labs().is_empty() { needed } else { needed.max(with_clients) }
     }
 
     /// The text of a new scenario.

@@ -12,6 +12,7 @@ use self::Feature::{
     Transactions, UniqueValues,
 };
 use self::System::{Lock, Raft, Service, Sharded};
+use crate::lab_of;
 
 /// The nodes of a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -140,13 +141,13 @@ impl StageRules {
     ///
     /// # Errors
     ///
-    /// Says that `what` needs another stage: the next one that has the features, or else the first.
+    /// Says that `what` needs another stage: the next one of its lab that has the features, or else the first.
     pub fn require(&self, features: &[Feature], what: &str) -> Result<(), String> {
         let has_all = |stage: &&StageRules| features.iter().all(|&feature| stage.has(feature));
         if has_all(&self) {
             return Ok(());
         }
-        let later = STAGES.iter().skip_while(|stage| stage.id != self.id);
+        let later = STAGES.iter().filter(|stage| stage.id > self.id && lab_of(stage.id) == lab_of(self.id));
         let other = later.chain(STAGES).find(has_all).expect("some stage has these features");
         Err(format!("{what} needs `stage {other}`"))
     }

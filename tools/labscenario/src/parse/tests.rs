@@ -156,6 +156,7 @@ fn an_error_names_its_line_and_cause() {
         ("stage 2b\nat 1s restart S0", "line 3: `restart` needs `stage 2C`"),
         ("stage 2e\nclients 1", "line 3: stage 2E has no clients"),
         ("stage 3e\nclients 0", "line 3: stage 3E needs at least one client"),
+        ("stage 3e\nat 1s get C0 \"k\"", "line 3: `get` needs `stage 3A`"),
         ("voters 2", "line 2: `voters` needs `stage 2F`"),
         ("stage 2f\nvoters 6", "line 3: `voters` must be between 1 and 5"),
         ("at 1s read S0", "line 2: `read` needs `stage 2E`"),
