@@ -34,8 +34,7 @@ export class CallerControls {
 
   /** @param {string} name */
   lock(name) {
-    return html("div", { class: "row" }, .../** @type {const} */ (["acquire", "write", "release"]).map((verb) =>
-      this.controls.button(playWords[verb], `${verb} ${name}`, { class: "primary" })));
+    return html("div", { class: "row" }, ...playWords.lockCalls.map(([verb, label]) => this.controls.button(label, `${verb} ${name}`, { class: "primary" })));
   }
 
   /**

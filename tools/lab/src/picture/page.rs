@@ -54,6 +54,7 @@ const FILES: &[(&str, &str)] = files![
     "model/file.js",
     "model/groups.js",
     "model/hits.js",
+    "model/lock.js",
     "model/network.js",
     "model/rebase.js",
     "model/run.js",
@@ -106,7 +107,7 @@ fn gather(
     Ok(files)
 }
 
-/// Leaves out the lines that have only a JavaScript comment. With the types, these are a fifth of a page.
+/// Leaves out indentation, and the lines that have only a JavaScript comment. With the types, these are a fifth of a page.
 fn without_comments(text: &str) -> String {
     let mut code = String::new();
     let mut is_in_block = false;
@@ -119,7 +120,7 @@ fn without_comments(text: &str) -> String {
         let is_annotation =
             trimmed.starts_with("/**") && trimmed.split_once("*/").is_some_and(|(_, rest)| rest.is_empty());
         if !is_annotation && !trimmed.starts_with("//") {
-            code += line;
+            code += trimmed;
             code.push('\n');
         }
     }
