@@ -198,8 +198,8 @@ mod tests {
     #[test]
     fn only_lines_without_code_are_left_out() {
         let code =
-            "/** @type {Row} */ (row).top = 1; // kept\n  *walk() {}\n/** @type {A} */ (a) = b; /* c */\n";
-        assert_eq!(without_comments(&format!("// a\r\n/**\n * b\n */\n  /** c */\n{code}")), code);
+            "/** @type {Row} */ (row).top = 1; // kept\n*walk() {}\n/** @type {A} */ (a) = b; /* c */\n";
+        assert_eq!(without_comments(&format!("// a\r\n/**\n * b\n */\n  /** c */\n  {code}")), code);
     }
 
     #[test]
