@@ -241,7 +241,8 @@ impl StepParser<'_> {
     }
 
     fn stall(&mut self) -> Result<Action, String> {
-        let (server, word) = (self.target()?, self.words.take());
+        let server = self.target()?;
+        let word = self.words.take();
         // Reports also print the folder and the column.
         let mut parts = file_name(word).split(':');
         let place = |place: &str| match place.parse() {

@@ -78,7 +78,9 @@ impl Runner {
             support.scope(&scenario.settings),
             &DECODER,
             {
-                let (scenario, outcomes, sites) = (scenario.clone(), outcomes.clone(), sites.clone());
+                let scenario = scenario.clone();
+                let outcomes = outcomes.clone();
+                let sites = sites.clone();
                 move |context| {
                     // The run starts over if a log line fails it.
                     outcomes.lock().fill(Outcome::pending());

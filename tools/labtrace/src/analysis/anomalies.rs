@@ -187,7 +187,10 @@ impl<'a> Search<'a> {
     /// The longest period in which the server, as leader, sent no current-term request to a reachable follower. The
     /// period must end with the server acting as leader, which proves that it had not stepped down.
     fn neglected_follower(&self, node: usize) -> Option<Anomaly> {
-        let followers = self.reachable_from(node).filter(|_| self.trace.voters.is_empty())?;
+        if !self.trace.voters.is_empty() {
+            return None;
+        }
+        let followers = self.reachable_from(node)?;
         let (mut led, mut longest) = (None, None);
         let mut contacted: BTreeMap<usize, Duration> = BTreeMap::new();
         for event in self.events_of(node) {

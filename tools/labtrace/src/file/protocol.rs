@@ -60,7 +60,7 @@ impl Protocol {
             ..Protocol::default()
         };
         for (place, _, request) in messages.into_iter().filter(|(_, call, _)| !refused.contains(call)) {
-            if request.action.attempt().is_some() || request.action.configuration().is_some() {
+            if request.action.is_step() {
                 protocol.steps.push(place);
             } else if request.shard.is_some() {
                 protocol.operations.push(place);

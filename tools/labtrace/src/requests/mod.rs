@@ -136,6 +136,11 @@ impl Action {
         }
     }
 
+    /// True for a step of a migration or of two-phase commit.
+    pub(crate) fn is_step(&self) -> bool {
+        self.attempt().is_some() || self.configuration().is_some()
+    }
+
     /// The attempt, if this is a step of two-phase commit.
     pub(crate) fn attempt(&self) -> Option<Attempt> {
         match *self {

@@ -110,8 +110,7 @@ impl ShardStates {
 
 impl Replay<'_> {
     fn receive(&mut self, group: char, id: RequestId) {
-        let action = &self.trace.request(id).action;
-        if action.attempt().is_some() || action.configuration().is_some() {
+        if self.trace.request(id).action.is_step() {
             self.pending.entry((group, id)).or_default();
         }
     }
