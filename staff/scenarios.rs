@@ -296,6 +296,14 @@ fn actions_of_unfinished_stages_are_skipped() {
     assert_eq!(reasons(&execution), ["commands need stage 2B", "restarts need stage 2C", ""]);
 }
 
+#[test]
+fn before_2c_finish_checks_the_progress_of_a_surviving_majority() {
+    let finish = |lines: &str| reasons(&record(&format!("{lines}\nat 2s finish"))).concat();
+    assert_eq!(finish("stage 2a\nat 1s crash leader"), "");
+    assert_eq!(finish("stage 2b\nat 1s submit leader \"x\"\nat 1s crash leader\nat 1.5s pause S2"), "");
+    assert_eq!(finish("stage 2b\nat 1s crash S0\nat 1s crash S1"), "restarts need stage 2C");
+}
+
 /// The operations that returned, as the trace describes them.
 fn results(execution: &Execution) -> Vec<String> {
     let names = &execution.trace.as_ref().expect("it was recorded").names;

@@ -23,6 +23,8 @@ pub(crate) struct Injector {
     pub(crate) system: Box<dyn System>,
     pub(crate) events: Rc<Events>,
     pub(crate) stalls: Rc<Stalls>,
+    /// False before 2C. A crashed server then stays down when the faults end.
+    pub(crate) can_restart: bool,
 }
 
 impl Injector {
@@ -172,7 +174,13 @@ impl Injector {
         self.disarm(outcome);
         self.set_links(self.everyone(), servers.clone(), World::mend, "all faults end");
         for group in 0..self.layout.groups() {
-            self.system.cluster(group).recover();
+            let mut cluster = self.system.cluster(group);
+            if self.can_restart {
+                cluster.recover();
+            } else {
+                cluster.control().heal();
+                cluster.control().release(|_| true);
+            }
         }
         for caller in self.everyone().skip(servers.len()) {
             if self.world.is_paused(node_of(caller)) {

@@ -64,6 +64,7 @@ impl Runner {
         record: Recording,
         wanted: Wanted,
     ) -> Runner {
+        let support = support.within(&scenario.settings);
         let config = Config {
             label: name.into(),
             record,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use harness_core::runner::Standalone;
 use harness_raft::{Cluster, DECODER, Monitor};
-use labgrading::scenario::{Settings, System};
+use labgrading::scenario::{Feature, Settings, System};
 use labgrading::{Class, Scope};
 use labrpc::{Config, Event, Observer, What};
 use parking_lot::Mutex;
@@ -57,6 +57,16 @@ impl Support {
         let submit = probe.run().failure.is_none_or(|failure| failure.class != Class::NotStarted.to_string());
         let found = *found.lock();
         Support { submit, restart: submit && found.restart, ..found }
+    }
+
+    /// The part of the code that this scenario uses. As in the graded tests, a stage's run has no checks of later stages.
+    pub(crate) fn within(self, settings: &Settings) -> Support {
+        let rules = settings.rules();
+        Support {
+            submit: self.submit && (rules.has(Feature::Commands) || rules.system != System::Raft),
+            restart: self.restart && rules.has(Feature::Restarts),
+            ..self
+        }
     }
 
     /// The checks that apply to the code in this scenario.

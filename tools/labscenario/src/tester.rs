@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use harness_core::{Context, node_of};
+use labgrading::scenario::System;
 use labrpc::World;
 use labrpc::channel::{self, Receiver};
 
@@ -35,6 +36,8 @@ pub(crate) struct Tester {
     next_poll: Duration,
     sites: Arc<Sites>,
     context: Context,
+    /// True without clients and membership changes. Progress then needs only a majority of the servers.
+    is_raft_alone: bool,
     /// True if the run has reads that may rely on a lease.
     may_have_leases: bool,
     /// The `finish` that has fired, if any.
@@ -72,7 +75,14 @@ impl Tester {
             *sites.start.lock() = Duration::from_secs(world.now().as_secs() + 1);
         }
         Tester {
-            injector: Injector { world: world.clone(), layout, system, events, stalls },
+            injector: Injector {
+                world: world.clone(),
+                layout,
+                system,
+                events,
+                stalls,
+                can_restart: support.restart,
+            },
             world,
             layout,
             support,
@@ -81,6 +91,8 @@ impl Tester {
             next_poll: Duration::ZERO,
             sites,
             context: context.clone(),
+            is_raft_alone: scenario.settings.rules().system == System::Raft
+                && scenario.settings.voters.is_none(),
             may_have_leases: labraft::HAS_READ_INDEX
                 && (scenario.settings.clients > 0
                     || scenario.steps.iter().any(|step| matches!(step.action, Action::Read(_)))),
@@ -242,9 +254,11 @@ impl Tester {
             return self.note(index, Err(Skip::RunEnded));
         }
         if action.is_finish() {
-            if !self.support.restart
-                && (0..self.layout.servers).any(|server| !self.world.is_up(node_of(server)))
-            {
+            let servers = self.layout.servers;
+            let up = (0..servers).filter(|&server| self.world.is_up(node_of(server))).count();
+            let needed =
+                if *action == Action::Finish && self.is_raft_alone { servers / 2 + 1 } else { servers };
+            if !self.support.restart && up < needed {
                 return self.note(index, Err(Skip::NeedsPersistence));
             }
             if *action == Action::FinishWithCuts

@@ -90,7 +90,7 @@ impl System for Raft {
             self.cluster.one(1);
             self.cluster.check_agreement();
         } else if self.cluster.n_taken() > 0 {
-            self.cluster.one(self.cluster.len());
+            self.cluster.one(self.cluster.connected().len());
         } else {
             // A run without commands must not depend on stage 2B.
             self.cluster.check_one_leader();
