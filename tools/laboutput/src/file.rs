@@ -159,3 +159,10 @@ mod tests {
         assert!(fs::read(file).unwrap().starts_with(b"new"));
     }
 }
+
+/// A name such as `search-1.scenario` that overwrites no other scenario, since those serve as regression tests.
+pub fn scenario_name(stem: &str, scenario: &str) -> String {
+    let mut names = (1_u64..).map(|number| format!("{stem}-{number}.scenario"));
+    let is_same = |old: Vec<u8>| Kind::Scenario.verify(&old).unwrap_or(old) == scenario.as_bytes();
+    names.find(|name| fs::read(name).ok().is_none_or(is_same)).expect("the range is endless")
+}

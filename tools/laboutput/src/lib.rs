@@ -17,7 +17,7 @@ mod transaction;
 
 pub use self::draft::{Access, write_atomically};
 pub use self::error::Error;
-pub use self::file::{back_up, resolved, write, write_with_backup};
+pub use self::file::{back_up, resolved, scenario_name, write, write_with_backup};
 pub use self::folder::{Folder, LIST, export_list, import_list};
 pub use self::paths::{quoted, quoted_word, shown};
 pub use self::rename::rename;

@@ -1,6 +1,6 @@
 //! The program behind `cargo lab play` and `cargo lab search`. An endless loop or a stack overflow ends its process.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::process::{self, Command, ExitCode};
@@ -9,7 +9,7 @@ use std::time::Duration;
 use clap::{Parser, Subcommand};
 use labgrading::Class;
 use labgrading::early_exit::{self, Shortage};
-use labgrading::scenario::BYTES_MAX;
+use labgrading::scenario::{BYTES_MAX, Finding};
 use labgrading::text::decode_lossily;
 use laboutput::Kind;
 use laboutput::quoted;
@@ -93,6 +93,8 @@ enum Mode {
         #[arg(long)]
         out: Option<String>,
     },
+    /// Search for a run that the quiz can ask about, and print the result as one line of JSON
+    Quiz(Search),
     /// Run the scenarios of a search
     Worker,
     /// Print what the code supports, as JSON
@@ -117,6 +119,7 @@ fn main() -> ExitCode {
             check(file, strict, retest, sources, options, mark_verdict)
         }
         Mode::Search { search: parameters, out } => search(&parameters, out, &options),
+        Mode::Quiz(search) => search_for_quiz(&search, mark_verdict),
         Mode::Worker => {
             serve_search();
             Ok(ExitCode::SUCCESS)
@@ -251,7 +254,7 @@ fn search(search: &Search, out: Option<String>, options: &str) -> Result<ExitCod
         };
     print(&report);
     if let Ending::Found(scenario) = &ending {
-        let file = out.unwrap_or_else(|| file_for(scenario));
+        let file = out.unwrap_or_else(|| laboutput::scenario_name("search", scenario));
         laboutput::write(file.as_ref(), Kind::Scenario, scenario.as_bytes())
             .map_err(|error| format!("{error}; choose another file with --out"))?;
         let play = format!("cargo lab play {}{options}", quoted(Path::new(&file)));
@@ -264,6 +267,16 @@ fn search(search: &Search, out: Option<String>, options: &str) -> Result<ExitCod
     })
 }
 
+fn search_for_quiz(search: &Search, mark_verdict: bool) -> Result<ExitCode, String> {
+    match search.for_quiz(probe("search", mark_verdict)?) {
+        Ok(finding) => print_json(json!({ "finding": finding })),
+        Err(SearchError::Shortage(shortage)) => return Ok(ExitCode::from(shortage as u8)),
+        // A change can make the code unrepeatable.
+        Err(SearchError::Other(_)) => print_json(json!({ "finding": Finding::Unsuitable })),
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
 /// Renders a report with the lines of its excerpts, from those files in `root` that are unchanged since the build.
 fn with_code(mut report: Report, root: &Path) -> String {
     for file in report.files() {
@@ -273,13 +286,6 @@ fn with_code(mut report: Report, root: &Path) -> String {
         }
     }
     report.to_string()
-}
-
-/// A file name that overwrites no other counterexample, since those serve as regression tests.
-fn file_for(scenario: &str) -> String {
-    let mut names = (1_u64..).map(|number| format!("search-{number}.scenario"));
-    let is_same = |old: Vec<u8>| Kind::Scenario.verify(&old).unwrap_or(old) == scenario.as_bytes();
-    names.find(|name| fs::read(name).ok().is_none_or(is_same)).expect("the range is endless")
 }
 
 /// Runs a scenario and reports its result, even if the run ends the process.
@@ -357,6 +363,9 @@ struct Output<'a> {
     failure: Option<&'a Verdict>,
     /// True if the failure is a `todo!`.
     not_started: bool,
+    /// True if the scenario has `finish with cuts`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    has_lasting_cuts: bool,
     supports: Support,
     actions: Vec<Value>,
     clocks: Vec<ClockReading>,
@@ -392,6 +401,7 @@ impl<'a> Output<'a> {
             hash: format!("{:016x}", execution.hash),
             failure,
             not_started: failure.is_some_and(|failure| failure.class == Class::NotStarted.to_string()),
+            has_lasting_cuts: scenario.steps.iter().any(|step| step.action == Action::FinishWithCuts),
             supports,
             actions: actions.collect(),
             clocks,

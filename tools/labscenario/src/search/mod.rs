@@ -8,6 +8,7 @@
 
 mod optional;
 mod parallel;
+mod quiz;
 mod report;
 mod script;
 mod sharded;
@@ -58,6 +59,9 @@ pub struct Search {
     seconds: u32,
     #[arg(long)]
     jobs: Option<NonZero<usize>>,
+    /// For the quiz: at most this many faults, and no stalls, whose lines differ between its builds.
+    #[arg(long)]
+    faults: Option<usize>,
 }
 
 /// The result of a search.
@@ -169,6 +173,9 @@ impl Explorer<'_> {
     fn explore(&self) -> Result<Conclusion, NoReply> {
         let mut tallies = Vec::new();
         for pass in passes(self.stage, self.search.servers) {
+            if self.search.faults.is_some_and(|limit| pass.1.len() > limit || pass.1 == [Kind::Stall]) {
+                continue;
+            }
             let (total, done) = (self.count(pass)?, AtomicUsize::new(0));
             let stop = self.find_first(pass, |candidate| {
                 let done = done.fetch_add(1, Ordering::Relaxed);

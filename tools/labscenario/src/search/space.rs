@@ -352,7 +352,7 @@ fn stalls(sites: &[(Duration, Site)], saves: usize) -> BTreeSet<(Duration, Fault
 }
 
 /// Whole milliseconds are easier to read, and still fit after a fix has shifted the events slightly.
-fn nearest(at: Duration) -> Duration {
+pub(super) fn nearest(at: Duration) -> Duration {
     (at + MS / 2).as_millis() as u32 * MS
 }
 
@@ -360,7 +360,7 @@ fn before(at: Duration) -> Duration {
     nearest(at).saturating_sub(MS)
 }
 
-fn after(at: Duration) -> Duration {
+pub(super) fn after(at: Duration) -> Duration {
     nearest(at) + MS
 }
 

@@ -7,6 +7,14 @@ use labtrace::report::Harm;
 
 use super::*;
 
+/// What the rule of lab 2 or 3 that a report cites in these words prevents. `None` for a general rule, such as the one
+/// against endless loops.
+#[doc(hidden)]
+pub fn harm_of(cited: &str) -> Option<String> {
+    let rule = raft::RULES.iter().chain(kv::RULES).find(|rule| rule.to_string() == cited)?;
+    Some(rule.harm()?.text)
+}
+
 impl Rule {
     /// `None` unless this is a safety or liveness rule about the protocol.
     pub(crate) fn harm(self) -> Option<Harm> {

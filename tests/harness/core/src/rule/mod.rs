@@ -34,6 +34,7 @@ pub use labtrace::Subject;
 pub use labtrace::analysis::Input;
 use labtrace::analysis::Symptom;
 
+pub use self::harm::harm_of;
 pub use self::kv::*;
 pub use self::membership::*;
 pub use self::raft::*;
