@@ -49,11 +49,16 @@ export async function play(words, cwd = ".") {
     const [line] = await Promise.race([once(createInterface(host.stdout), "line"), once(host, "exit")]);
     urls.set(String(words), String(line).match(/http:\S+/)?.[0] ?? assert.fail(`no URL, but ${line}`));
   }
+  await visit(urls.get(String(words)) ?? "");
+}
+
+/** @param {string} url */
+export async function visit(url) {
   const context = await browser.newContext({ viewport: { width: 1440, height: 900 }, reducedMotion: "reduce" });
   context.on("console", (message) => noise.push(message.text()));
   context.on("weberror", (error) => noise.push(error.error().message));
   tab = await context.newPage();
-  await tab.goto(urls.get(String(words)) ?? "");
+  await tab.goto(url);
   await idle();
 }
 

@@ -7,6 +7,7 @@ import { Page, fragment } from "../../lab/src/picture/page/page.js";
 import { say, seconds } from "../../lab/src/picture/page/words.js";
 import { ACTION_KEYS, Controls, linkAction } from "./controls.js";
 import { findLackOfProgress } from "./progress.js";
+import { PuzzlePanel } from "./puzzle.js";
 import { DURATION_MAX, actionsAfter, withAction, withRoomAfter, withoutActions } from "./scenario.js";
 import { ScenarioPanel } from "./scenario_panel.js";
 import { Session, request } from "./session.js";
@@ -45,6 +46,7 @@ export class ScenarioSession extends Session {
   constructor(about) {
     super(about);
     this.name = about.name ?? "cluster.scenario";
+    this.puzzle = about.quiz && new PuzzlePanel(this, about.quiz);
     this.storageKey = `raftlab ${this.name}`;
     try {
       const { draft = "", ...state } = JSON.parse(sessionStorage.getItem(this.storageKey) ?? "{}");
@@ -112,6 +114,7 @@ export class ScenarioSession extends Session {
     if (text !== this.text) this.discarded = 0;
     this.text = text;
     this.show(outcome, time);
+    await this.puzzle?.judge(text, outcome);
     return true;
   }
 
@@ -246,7 +249,7 @@ export class ScenarioSession extends Session {
   }
 
   notices() {
-    const notices = super.notices();
+    const notices = [...super.notices(), ...(this.puzzle?.notices() ?? [])];
     if (this.todo) notices.push({ tone: "", title: playWords.example, text: playWords.writeFirst, output: this.todo });
     if (this.lackOfProgress) {
       const { from, to, symptom } = this.lackOfProgress;
@@ -267,5 +270,6 @@ export class ScenarioSession extends Session {
     this.page = page;
     this.controls.draw(page, outcome);
     this.panel.draw(page, outcome);
+    this.puzzle?.draw();
   }
 }

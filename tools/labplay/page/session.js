@@ -8,7 +8,12 @@ import { playWords } from "./words.js";
 /** @import { Status } from "../../lab/src/picture/page/panels/header.js" */
 
 /**
- * @typedef {{kind: "scenario" | "test" | "trace", name: string | null, options: string}} About
+ * @typedef {object} Quiz What `cargo lab quiz` has changed, and what it knows about its puzzle.
+ * @property {number} number
+ * @property {{function: string, diff: {kind: "kept" | "removed" | "added", number: number | null, text: string}[]}} change
+ * @property {{stage: string, rule: string, verbs: string[], actions: number, scenario: string}} [puzzle]
+ *
+ * @typedef {{kind: "scenario" | "test" | "trace", name: string | null, options: string, quiz?: Quiz}} About
  * @typedef {{tone: string, title: string, text?: string, output?: string, isFolded?: boolean,
  *   link?: {label: string, click: () => unknown}}} Notice
  */
@@ -25,7 +30,7 @@ const FORBIDDEN = 403;
 const nextPoll = () => new Promise((resume) => setTimeout(resume, POLL_INTERVAL));
 
 /**
- * No request changes anything on the server, so each is repeated until it gets through.
+ * A repeated request changes nothing more on the server, so each is repeated until it gets through.
  * @param {string} path
  * @param {{body?: string, onFailure?: () => void}} [options]
  */
@@ -48,7 +53,7 @@ export class Session {
   /** @type {Map<string, string>} */
   sources = new Map();
   /** `scenario` is the hash of the open file, unless that cannot be read. */
-  build = { version: 0, building: true, errors: "", scenario: "" };
+  build = { version: 0, building: true, errors: "", scenario: "", name: "" };
   /** @type {{state: "disconnected" | "expired", text: string} | null} Why the last poll failed. */
   outage = null;
   /** The version of the build whose run the page shows. */
@@ -67,10 +72,10 @@ export class Session {
 
   /** @returns {Status} */
   get status() {
-    const { about: { kind, options }, build: { building, errors } } = this;
+    const { about: { kind, options, quiz }, build: { building, errors } } = this;
     // Any code may have recorded a trace file.
     const built = building ? "building" : errors ? "broken" : kind === "trace" && !options ? "recorded" : "running";
-    return { code: options.trim(), state: this.outage?.state ?? built, isStale: this.shownVersion !== this.build.version };
+    return { code: quiz ? playWords.quiz.changedCode : options.trim(), state: this.outage?.state ?? built, isStale: this.shownVersion !== this.build.version };
   }
 
   /**
@@ -103,6 +108,8 @@ export class Session {
         const { cause, message } = /** @type {Error} */ (error);
         report(cause === FORBIDDEN ? { state: "expired", text: playWords.openNewAddress } : { state: "disconnected", text: message });
       }
+      // The quiz has moved on. The address loses its fragment, which has a moment of the old run.
+      if (this.about.quiz && this.build.version > 0 && this.build.name !== this.about.name) return location.replace(location.pathname);
       if (this.build.version === 0 || (this.build.version === version && this.build.scenario === scenario)) continue;
       this.enqueue(async () => {
         const { version: fetched } = this.build;

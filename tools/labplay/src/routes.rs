@@ -9,7 +9,7 @@ use lab::run::scenario::read_scenario;
 use lab::{Error, picture};
 use labgrading::bytes_hash;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::builds::{Builds, Product};
 
@@ -31,7 +31,13 @@ pub(crate) struct Session {
     pub(crate) name: Option<String>,
     /// The options that select the code on the command line.
     pub(crate) options: String,
+    /// In a quiz, the change and its puzzle, for `page/puzzle.js`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) quiz: Option<Value>,
 }
+
+/// Judges a scenario as a puzzle's solution.
+pub type Judge = Box<dyn Fn(&str) -> Result<Value, Error> + Send + Sync>;
 
 /// The scenario that the page starts with.
 pub(crate) enum Scenario {
@@ -90,6 +96,7 @@ pub(crate) struct Site {
     pub(crate) session: Session,
     pub(crate) scenario: Scenario,
     pub(crate) builds: Builds,
+    pub(crate) judge: Option<Judge>,
 }
 
 impl Site {
@@ -110,6 +117,7 @@ impl Site {
             ("GET", "build") => {
                 let mut status = json!(self.builds.poll());
                 status["scenario"] = json!(self.scenario.text().ok().map(|text| bytes_hash(text.as_bytes())));
+                status["name"] = json!(self.session.name);
                 (Content::Json, status.to_string())
             }
             ("GET", "sources") => (Content::Json, json!(build()?.sources).to_string()),
@@ -118,6 +126,9 @@ impl Site {
                 Product::Runner(_) => return Err(not_found()),
             },
             ("POST", "run") => (Content::Json, self.builds.run(&self.kit, body).ok_or_else(not_built)??),
+            ("POST", "attempt") => {
+                (Content::Json, self.judge.as_ref().ok_or_else(not_found)?(body)?.to_string())
+            }
             _ => return Err(not_found()),
         })
     }

@@ -11,6 +11,7 @@ use std::thread;
 
 use http::response::Builder;
 use http::{Method, Request, Response, StatusCode, header};
+use lab::Error;
 use lab::os::archive::read_within;
 use lab::os::nonce;
 use labloopback::Guard;
@@ -21,8 +22,17 @@ use crate::routes::{Content, HttpError, SCENARIO_MAX, Site};
 /// The page has the rest of its policy in a `meta` element, which cannot contain this directive.
 const POLICY: &str = "frame-ancestors 'none'";
 
-/// Serves `site` on background threads, and returns the page's URL. Port 0 means any free port.
-pub(crate) fn listen(site: Arc<Site>, port: u16) -> io::Result<String> {
+/// Serves the current `site` on background threads, and returns the page's URL. Port 0 means any free port.
+pub(crate) fn listen(
+    site: impl Fn() -> Arc<Site> + Send + Sync + 'static,
+    port: u16,
+) -> Result<String, Error> {
+    start(site, port).map_err(|error| {
+        Error::Usage(format!("cannot listen on 127.0.0.1:{port}: {error}\nchoose another port with --port"))
+    })
+}
+
+fn start(site: impl Fn() -> Arc<Site> + Send + Sync + 'static, port: u16) -> io::Result<String> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
     let address = listener.local_addr()?;
     let prefix = format!("/{}/", nonce());
@@ -34,7 +44,7 @@ pub(crate) fn listen(site: Arc<Site>, port: u16) -> io::Result<String> {
             let redirect = response.status(StatusCode::FOUND).header(header::LOCATION, &prefix);
             return finish(redirect, Content::Text, String::new());
         }
-        match handle(&site, &prefix, request, body) {
+        match handle(&site(), &prefix, request, body) {
             Ok((content, body)) => finish(response, content, body),
             Err(HttpError(status, reason)) => finish(response.status(status), Content::Text, reason),
         }

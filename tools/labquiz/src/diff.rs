@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use labgrading::blank_comments;
 use labtrace::report::{indentation, source_lines};
+use serde::Serialize;
 
 use crate::mutation::Change;
 
@@ -17,8 +18,19 @@ const CHANGED_CHARACTERS_MAX: usize = 400;
 /// Unchanged lines are cut at this many characters.
 const WIDTH_MAX: usize = 120;
 
+/// A change, as a question shows it.
+#[derive(Clone, Debug, Serialize)]
+pub struct Excerpt {
+    /// The path of the changed file within the kit.
+    pub file: String,
+    /// The name of the changed function or struct.
+    pub function: String,
+    /// The change, with the code around it.
+    pub diff: Vec<DiffLine>,
+}
+
 /// A line of a diff.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct DiffLine {
     /// What the change does to the line.
     pub kind: LineKind,
@@ -29,7 +41,8 @@ pub struct DiffLine {
 }
 
 /// What a change does to a line.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
 pub enum LineKind {
     /// Nothing.
     Kept,

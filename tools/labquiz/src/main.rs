@@ -1,6 +1,19 @@
-//! The program behind `cargo lab quiz`: asks a learner questions about their own code.
+//! The program behind `cargo lab quiz`: gives a learner puzzles and questions about their own code.
+//!
+//! ```text
+//! puzzle    a change for which the learner finds a failing run
+//! question  a change whose failing run is shown, with four rules to choose from
+//! attempt   judges a scenario as a puzzle's solution
+//! finder    searches the changes for failing runs, and chooses the next one
+//! builds    the learner's code with all changes, with one, or with none
+//! screens   the texts, and the prompt
+//! ```
 
-mod debugger;
+mod attempt;
+mod builds;
+mod finder;
+mod puzzle;
+mod question;
 mod screens;
 
 use std::hash::BuildHasher;
@@ -9,14 +22,19 @@ use std::process::ExitCode;
 use clap::Parser;
 use lab::commands::{self, QuizArguments};
 use lab::exit::{FAILED, PASSED};
+use lab::kit::puzzles::Solved;
 use lab::kit::{Code, Kit, busy};
 use lab::terminal::progress::Progress;
-use lab::terminal::{interrupt, put, read_line, say, width};
+use lab::terminal::{put, say};
 use lab::{Error, students};
-use labquiz::{Question, Quiz, Solution};
+use labplay::QuizPage;
+use labquiz::{Changes, Solution};
 use labworktree::{Overlay, WorkTree};
 
-use self::debugger::Debugger;
+use self::builds::Builds;
+use self::finder::Finder;
+use self::puzzle::Puzzle;
+use self::screens::Next;
 
 /// Runs `cargo lab quiz`, which documents the options.
 #[derive(Parser)]
@@ -26,78 +44,57 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
-    commands::exit_code(run(&Arguments::parse().quiz))
+    commands::exit_code(run(&Arguments::parse().quiz).map_err(|error| match error {
+        Error::Interrupted(_) => Error::Interrupted("interrupted; your files are unchanged".into()),
+        other => other,
+    }))
 }
 
 fn run(arguments: &QuizArguments) -> Result<u8, Error> {
     commands::watch_for_interrupts()?;
-    let (catalog, kit) = (students::catalog()?, Kit::find()?);
+    let catalog = students::catalog()?;
+    let kit = Kit::find()?;
     let _busy = busy::announce(&kit);
     let stages = labquiz::stages(catalog, arguments.stage.as_deref())?;
     // Four digits are easy to note down.
     #[expect(clippy::disallowed_types, reason = "this never runs in a simulation")]
     let seed = arguments.seed.unwrap_or_else(|| std::hash::RandomState::new().hash_one(()) % 10_000);
-    put(screens::introduction(seed, width()));
+    put(screens::introduction(seed));
 
     let progress = Progress::new("copying your code");
     let tree = WorkTree::of_sources(&kit)?;
     drop(progress);
-    let (files, tests) = (Overlay::default(), catalog.tests.iter().collect());
+    let files = Overlay::default();
+    let tests = catalog.tests.iter().collect();
     let solution = Solution { catalog, tree: &tree, kit: tree.kit(), code: Code::STUDENT, files, tests };
-    let mut quiz = Quiz::new(&solution, &stages, seed)?;
-    for number in 1.. {
-        let progress = Progress::exclusive("looking for a question");
-        let question = quiz.next(&|text| progress.say(text)).map_err(|error| match error {
-            Error::Interrupted(_) => Error::Interrupted("interrupted; your files are unchanged".into()),
-            other => other,
-        })?;
-        drop(progress);
-        match question {
-            Some(question) if ask(number, &question, &kit, &tree)? => {}
-            Some(_) => break,
-            None if number == 1 => {
-                say(screens::no_question(&quiz.reasons(), arguments.stage.as_deref(), width()));
+    let changes = Changes::find(&solution, &stages, seed)?;
+    let builds = Builds::new(&solution);
+    let mut finder = Finder::new(changes, &builds);
+    let mut page = QuizPage::new(kit.clone(), arguments.port.unwrap_or(0), !arguments.no_open);
+    let mut next = Next::Another;
+    while next == Next::Another {
+        let progress = Progress::exclusive("looking for a puzzle");
+        let Some(found) = finder.next(&Solved::read(&kit)?, &progress)? else {
+            drop(progress);
+            if finder.asked() == 0 {
+                say(screens::no_question(&finder.reasons(), arguments.stage.as_deref()));
                 return Ok(FAILED);
             }
-            None => {
-                put(screens::exhausted(&quiz.reasons(), width()));
-                break;
-            }
+            put(screens::exhausted(&finder.reasons()));
+            break;
+        };
+        if !found.is_puzzle {
+            drop(progress);
+            next = question::ask(finder.count(&found), &found, &builds, &mut page, seed)?;
+            continue;
+        }
+        progress.say("building the puzzle");
+        let puzzle = Puzzle::build(&found, &builds, &kit)?;
+        drop(progress);
+        if let Some(puzzle) = puzzle {
+            next = puzzle.ask(finder.count(&found), &mut page)?;
         }
     }
+    put(screens::broken_rules(&Solved::read(&kit)?, &stages));
     Ok(PASSED)
-}
-
-/// Asks a question, and shows its answer once the learner has made a prediction. Returns false to quit.
-fn ask(number: usize, question: &Question, kit: &Kit, tree: &WorkTree) -> Result<bool, Error> {
-    put(screens::question(number, question, width()));
-    loop {
-        match prompt("Your prediction (s skips, q quits): ").as_deref() {
-            None | Some("q") => return Ok(false),
-            Some("s") => return Ok(true),
-            Some("") => put("Write a few words first; a guess is enough.\n"),
-            Some(_) => break,
-        }
-    }
-    put(screens::answer(question, width()));
-    let mut debugger = None;
-    loop {
-        match prompt("Enter: next question   d: debug this run   q: quit ").as_deref() {
-            None | Some("q") => return Ok(false),
-            Some("d") => drop(debugger.replace(Debugger::open(kit, tree, question)?)),
-            Some("") => return Ok(true),
-            Some(_) => {}
-        }
-    }
-}
-
-/// Reads a line in lowercase; `None` at the end of the input, and after Ctrl-C.
-fn prompt(text: &str) -> Option<String> {
-    put(text);
-    let line = read_line().filter(|_| !interrupt::requested());
-    // Only a terminal echoes the newline.
-    if line.is_none() || !std::io::IsTerminal::is_terminal(&std::io::stdin()) {
-        put("\n");
-    }
-    line.map(|line| line.to_lowercase())
 }

@@ -1,136 +1,119 @@
-//! A question, and the run that answers it.
+//! A question: the learner sees the faults of a failing run, and chooses the rule that it breaks.
 
-use lab::run::runner;
-use lab::run::traces::PackedTrace;
-use lab::{Error, build};
-use labgrading::{SeedRange, Test};
-use labtrace::report::Report;
-use labtrace::{Kind, TraceFile};
+use lab::Error;
+use lab::run::scenario::Runner;
+use lab::terminal::progress::Progress;
+use lab::terminal::{put, rendered, width};
+use labgrading::scenario::KnownRun;
+use labplay::{ChangedCode, QuizPage};
+use labquiz::shuffled;
+use serde_json::json;
 
-use crate::diff::{self, DiffLine};
-use crate::mutation::Mutant;
-use crate::solution::Solution;
+use crate::builds::Builds;
+use crate::finder::Found;
+use crate::screens::{self, Next};
 
-/// What every question asks.
-pub const PROMPT: &str = "The code still works in a healthy cluster. But servers can crash or stall, and messages can be \
-    lost, delayed or duplicated. Name one thing that can now go wrong, and the kind of run that causes it.";
+/// The number of rules to choose from.
+const CHOICES: usize = 4;
 
-/// What every answer must add, because one run cannot rule out other failures.
-pub const ALTERNATIVES: &str = "A change can break several rules, so a different answer may also be right.";
-
-/// A change to the solution, with a run that fails because of it.
-#[derive(Clone, Debug)]
-pub struct Question {
-    /// The path of the changed file within the kit.
-    pub file: String,
-    /// The name of the changed function or struct.
-    pub function: String,
-    /// The change, with the code around it.
-    pub diff: Vec<DiffLine>,
-    /// A test that the solution passes without the change.
-    pub test: Test,
-    /// The seed on which it fails with the change.
-    pub seed: u64,
-    /// The ID of the violated rule.
-    pub rule_id: String,
-    /// The violated rule, in words.
-    pub rule: String,
-    /// What the run observed, in one sentence.
-    pub summary: String,
-    /// The kinds of fault that the run recorded.
-    pub faults: Vec<&'static str>,
-    /// The run's report.
-    pub report: Report,
-    /// The run's trace.
-    pub trace: PackedTrace,
-}
-
-/// A mutant's failure in the build with all mutants.
-#[derive(Clone, Debug)]
-pub(crate) struct Kill<'a> {
-    pub(crate) test: &'a Test,
-    pub(crate) seed: u64,
-    pub(crate) rule_id: String,
-}
-
-impl Question {
-    /// Makes a mutant's change in `source` as a person would, builds it, and repeats the failing run. The report and the
-    /// debugger therefore show the student's own code, without the other mutants. The change stays in the work tree.
-    ///
-    /// Returns `None` unless that run violates the same rule, and needs a fault to do harm.
-    pub(crate) fn prove(
-        solution: &Solution<'_>,
-        mutant: &Mutant,
-        source: &str,
-        kill: &Kill<'_>,
-    ) -> Result<Option<Question>, Error> {
-        let Some(change) = &mutant.change else { return Ok(None) };
-        solution.lay_over([(mutant.file.clone(), diff::apply(source, change))].into_iter().collect())?;
-        let Solution { catalog, kit, code, .. } = *solution;
-        let binaries = match build::stages(catalog, kit, &[kill.test], code, Some(&mut String::new())) {
-            // A deleted statement may have determined a type.
-            Err(Error::DoesNotCompile { .. }) => return Ok(None),
-            built => built?,
+pub(crate) fn ask(
+    number: usize,
+    found: &Found<'_>,
+    builds: &Builds<'_>,
+    page: &mut QuizPage,
+    seed: u64,
+) -> Result<Next, Error> {
+    let rules = choices(&found.known, seed.wrapping_add(number as u64));
+    put(screens::question(number, found, &rules));
+    let chosen = loop {
+        let Some(line) = screens::prompt("1 to 4: answer   s: skip   q: quit ") else {
+            return Ok(Next::Quit);
         };
-        let grade =
-            runner::failure_of(kill.test, &binaries, SeedRange { first: kill.seed, last: kill.seed })?;
-        let question = grade.and_then(|grade| {
-            let (report, trace) = (grade.report()?, grade.trace()?.clone());
-            let opened = trace.open().ok()?;
-            let question = Question {
-                file: mutant.file.to_string_lossy().into_owned(),
-                function: mutant.function.clone(),
-                diff: diff::diff(source, change, &mutant.extent),
-                test: kill.test.clone(),
-                seed: kill.seed,
-                rule_id: report.rule.clone().filter(|rule| *rule == kill.rule_id)?,
-                rule: opened.verdict.as_ref()?.rule.clone(),
-                summary: grade.failure()?.summary.clone(),
-                faults: faults(&opened),
-                report,
-                trace,
-            };
-            (question.needs_crash() || !question.faults.is_empty()).then_some(question)
-        });
-        Ok(question)
-    }
-
-    fn needs_crash(&self) -> bool {
-        self.report.harm.as_ref().is_some_and(|harm| harm.needs_crash)
-    }
-
-    /// The answer, as labelled sentences.
-    pub fn answer(&self) -> Vec<(&'static str, String)> {
-        let Test { id, title, .. } = &self.test;
-        let faults = match self.needs_crash() {
-            true => "a crash at that moment would do the harm; the test does not wait for one".into(),
-            false => self.faults.join(", "),
-        };
-        let mut answer = vec![
-            ("violates", self.rule.clone()),
-            ("observed", self.summary.clone()),
-            ("faults", faults),
-            ("test", format!("{id}, seed {}: {title}", self.seed)),
-        ];
-        answer.splice(2..2, self.report.harm.iter().map(|harm| ("harm", harm.text.clone())));
-        answer
+        match (line.to_lowercase().as_str(), line.parse::<usize>()) {
+            ("q", _) => return Ok(Next::Quit),
+            ("s", _) => return Ok(Next::Another),
+            (_, Ok(choice @ 1..=CHOICES)) => break rules[choice - 1],
+            _ => put("Type the number of a rule; a guess is enough.\n"),
+        }
+    };
+    put(screens::answer(found, chosen == found.known.rule));
+    loop {
+        let line = screens::prompt("Enter: next   r: report   d: debug this run   q: quit ");
+        match line.map(|line| line.to_lowercase()).as_deref() {
+            None | Some("q") => return Ok(Next::Quit),
+            Some("" | "s") => return Ok(Next::Another),
+            Some("r") => report(found, builds)?,
+            Some("d") => debug(number, found, builds, page)?,
+            Some(_) => {}
+        }
     }
 }
 
-/// The kinds of fault that a run has recorded.
-fn faults(trace: &TraceFile) -> Vec<&'static str> {
-    const FAULTS: [(Kind, &str); 6] = [
-        (Kind::Crashed, "crashes"),
-        (Kind::Network, "network changes"),
-        (Kind::Lost, "lost messages"),
-        (Kind::Held, "delayed messages"),
-        (Kind::Stalled, "thread stalls"),
-        (Kind::Fault, "node faults"),
-    ];
-    let rows = trace.rows();
-    FAULTS
-        .into_iter()
-        .filter(|(kind, _)| rows.iter().any(|row| row.kind == *kind))
-        .map(|(_, name)| name)
-        .collect()
+fn choices(known: &KnownRun, seed: u64) -> Vec<&str> {
+    let mut rules = shuffled(known.other_rules.iter().map(String::as_str).collect(), seed);
+    rules.truncate(CHOICES - 1);
+    rules.push(&known.rule);
+    // With the same seed, the place of the answer would depend on which rules were drawn.
+    shuffled(rules, !seed)
+}
+
+/// Builds the change alone. That takes longer than finding a question, so it waits until the learner wants to see code.
+fn build(found: &Found<'_>, builds: &Builds<'_>) -> Result<Option<Runner>, Error> {
+    let progress = Progress::exclusive("building the changed code");
+    let runner = builds.changed(found.stage, &found.plain)?;
+    drop(progress);
+    if runner.is_none() {
+        put(screens::paragraph("By itself, this change does not compile, so its run cannot be shown."));
+    }
+    Ok(runner)
+}
+
+fn report(found: &Found<'_>, builds: &Builds<'_>) -> Result<(), Error> {
+    let Some(runner) = build(found, builds)? else { return Ok(()) };
+    match runner.result("the changed code", &found.known.scenario)?.report(builds.root()) {
+        Some(report) => put(format_args!("\n{}\n", rendered(&report, width()).trim_end())),
+        None => put(screens::paragraph(
+            "Built by itself, the changed code passes this run, so there is no report.",
+        )),
+    }
+    Ok(())
+}
+
+fn debug(number: usize, found: &Found<'_>, builds: &Builds<'_>, page: &mut QuizPage) -> Result<(), Error> {
+    let Some(runner) = build(found, builds)? else { return Ok(()) };
+    let url = page.show(ChangedCode {
+        name: format!("question-{number}.scenario"),
+        scenario: found.known.scenario.clone(),
+        runner,
+        root: builds.root(),
+        about: json!({ "number": number, "change": found.excerpt }),
+        judge: None,
+    })?;
+    put(format_args!("The run is at {url}\n"));
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn the_answer_is_one_of_four_different_rules_and_can_be_in_any_place() {
+        let known = KnownRun {
+            scenario: String::new(),
+            start: None,
+            rule: "broken".into(),
+            harm: String::new(),
+            other_rules: ["a", "b", "c", "d", "e"].map(String::from).into(),
+        };
+        let mut places = BTreeSet::new();
+        for seed in 0..40 {
+            let rules = choices(&known, seed);
+            assert_eq!(rules.iter().collect::<BTreeSet<_>>().len(), CHOICES);
+            places.insert(rules.iter().position(|rule| *rule == "broken").unwrap());
+        }
+        assert_eq!(places.len(), CHOICES);
+    }
 }

@@ -1,13 +1,12 @@
 //! The stages that questions use.
 
 use lab::Error;
+use lab::kit::puzzles::QUIZ_STAGES;
 use labgrading::{Catalog, Stage};
-
-const STAGES: [&str; 6] = ["2a", "2b", "2c", "2d", "3a", "3b"];
 
 /// The stages that have questions, in course order.
 pub(crate) fn supported(catalog: &Catalog) -> impl Iterator<Item = &Stage> {
-    catalog.stages.iter().filter(|stage| STAGES.contains(&&*stage.id))
+    catalog.stages.iter().filter(|stage| QUIZ_STAGES.contains(&&*stage.id))
 }
 
 /// The stage with this name or, without a name, all required stages that have questions.

@@ -6,13 +6,16 @@ use std::process::Command;
 use labgrading::scenario::{STAGES, Settings, StageRules};
 use labgrading::{Lab, lab_of};
 
-use super::{check_statically, force_rebuild, message_format, tracing};
+use super::{LocatedError, check_statically, errors_of, force_rebuild, message_format, tracing};
 use crate::error::Error;
 use crate::kit::{Code, Kit, ungraded};
 use crate::run::scenario::read_scenario;
 use crate::students::up_to_lab;
 
 const PACKAGE: &str = "labscenario";
+
+/// What messages call the binary.
+const WHAT: &str = "the cluster";
 
 /// The code that a scenario runs: the lab with this ID, and those that it builds on. Later labs need not compile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,12 +64,7 @@ impl Default for Subject {
 /// # Errors
 ///
 /// As for [`super::stages`].
-pub fn build(
-    kit: &Kit,
-    code: Code,
-    subject: Subject,
-    mut log: Option<&mut String>,
-) -> Result<PathBuf, Error> {
+pub fn build(kit: &Kit, code: Code, subject: Subject, log: Option<&mut String>) -> Result<PathBuf, Error> {
     if subject.labs().is_empty() {
         return Err(Error::Usage(format!("this needs lab {}, which is not part of this course", subject.0)));
     }
@@ -74,6 +72,20 @@ pub fn build(
         ungraded::warn(kit);
     }
     check_statically(kit, &code.students_modules(subject.0).collect(), true)?;
+    build_unchecked(kit, code, subject, log)
+}
+
+/// Like [`build`], but skips the static checks.
+///
+/// # Errors
+///
+/// As for [`super::stages_unchecked`].
+pub fn build_unchecked(
+    kit: &Kit,
+    code: Code,
+    subject: Subject,
+    mut log: Option<&mut String>,
+) -> Result<PathBuf, Error> {
     let program = compile(kit, code, subject, log.as_deref_mut())?;
     let built_from = Command::new(&program).arg("source").output();
     let built_from = built_from.map_err(|error| Error::file("run", &program, &error))?.stdout;
@@ -84,20 +96,31 @@ pub fn build(
     compile(kit, code, subject, log)
 }
 
+/// Builds like [`build_unchecked`], and returns the compiler's errors; none if the build succeeds.
+///
+/// # Errors
+///
+/// If the kit or the machine is at fault.
+pub fn compile_errors(kit: &Kit, code: Code, subject: Subject) -> Result<Vec<LocatedError>, Error> {
+    let features = tracing::features(&tracing::packages(kit, code, subject.labs()));
+    errors_of(kit, WHAT, || command(kit, code, subject, &features, false))
+}
+
 fn compile(kit: &Kit, code: Code, subject: Subject, log: Option<&mut String>) -> Result<PathBuf, Error> {
-    let format = message_format(log.is_none());
-    let command = |features: &[String]| {
-        let mut cargo = kit.cargo();
-        cargo.args(["build", "--package", PACKAGE, "--bin", PACKAGE, format]).args(features);
-        cargo.arg("--no-default-features");
-        // `labscenario` has a feature for each lab above Raft.
-        cargo.args(subject.labs()[1..].iter().map(|lab| format!("--features={}", lab.short_name())));
-        cargo.args(code.feature.iter().flat_map(|feature| ["--features", feature]));
-        cargo
-    };
-    let program =
-        tracing::build(kit, code, subject.labs(), "the cluster", command, log)?.programs.remove(PACKAGE);
+    let for_humans = log.is_none();
+    let command = |features: &[String]| command(kit, code, subject, features, for_humans);
+    let program = tracing::build(kit, code, subject.labs(), WHAT, command, log)?.programs.remove(PACKAGE);
     program.ok_or_else(|| Error::Kit(format!("cargo did not build the binary {PACKAGE}")))
+}
+
+fn command(kit: &Kit, code: Code, subject: Subject, features: &[String], for_humans: bool) -> Command {
+    let mut cargo = kit.cargo();
+    cargo.args(["build", "--package", PACKAGE, "--bin", PACKAGE, message_format(for_humans)]).args(features);
+    cargo.arg("--no-default-features");
+    // `labscenario` has a feature for each lab above Raft.
+    cargo.args(subject.labs()[1..].iter().map(|lab| format!("--features={}", lab.short_name())));
+    cargo.args(code.feature.iter().flat_map(|feature| ["--features", feature]));
+    cargo
 }
 
 #[cfg(test)]

@@ -167,7 +167,7 @@ pub enum Command {
     /// Debug a test, a trace or a scenario in a browser.
     #[command(long_about = play::HELP)]
     Play(PlayArguments),
-    /// Predict what a small change to your own code would break.
+    /// Solve puzzles about your own code.
     #[command(long_about = quiz::HELP)]
     Quiz(QuizArguments),
     /// Search for a short run that breaks your Raft or service.

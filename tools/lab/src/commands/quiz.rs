@@ -12,11 +12,14 @@ use crate::os;
 
 /// The text of `cargo lab quiz --help`.
 pub(super) const HELP: &str = "\
-Predict what a small change to your own code would break.
+Solve puzzles about your own code.
 
-Each question shows a change that still passes the tests without faults. After your prediction, you see a run in which \
-the changed code fails, and can open it in the debugger. The quiz uses only tests that your code passes. It works on a \
-copy of your files, and is not graded.";
+A puzzle makes one small change to a copy of your code, and opens a cluster that runs it. Inject faults until a rule breaks. \
+Your scenario counts if the changed code fails it, and your own code passes it. Without a browser, type the name of a \
+scenario file instead.
+
+Once you have broken a rule, other changes that break it become questions: you see the faults of a failing run, and \
+choose among four rules. Nothing is graded.";
 
 // Clap would print a doc comment in place of the command's description.
 #[allow(missing_docs)]
@@ -28,10 +31,22 @@ pub struct QuizArguments {
     /// The seed that selects the questions. Default: a random one.
     #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
     pub seed: Option<u64>,
+    /// Listen on this port of 127.0.0.1. Default: any free port.
+    #[arg(long, value_name = "N")]
+    pub port: Option<u16>,
+    /// Print the page's address without opening it.
+    #[arg(long)]
+    pub no_open: bool,
 }
 
 /// Builds the quiz, and hands over to it.
-pub(super) fn run(kit: &Kit, QuizArguments { stage, seed }: &QuizArguments) -> Result<u8, Error> {
-    let program = on_demand::build(kit, "labquiz", None, "the quiz", "building the quiz")?;
-    os::exec(Command::new(program).args(seed.map(|seed| format!("--seed={seed}"))).arg("--").args(stage))
+pub(super) fn run(
+    kit: &Kit,
+    QuizArguments { stage, seed, port, no_open }: &QuizArguments,
+) -> Result<u8, Error> {
+    let mut quiz = Command::new(on_demand::build(kit, "labquiz", None, "the quiz", "building the quiz")?);
+    quiz.args(seed.map(|seed| format!("--seed={seed}")));
+    quiz.args(port.map(|port| format!("--port={port}")));
+    quiz.args(no_open.then_some("--no-open"));
+    os::exec(quiz.arg("--").args(stage))
 }

@@ -12,6 +12,7 @@ pub mod identity;
 mod plan;
 pub mod prerequisites;
 pub mod pristine;
+pub mod puzzles;
 pub mod sources;
 mod succession;
 pub mod todos;

@@ -8,15 +8,18 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use labgrading::early_exit::{self, Shortage};
+use labgrading::scenario::Finding;
 use labgrading::text::decode;
+use labtrace::report::Report;
 use labtrace::{TraceFile, Verdict};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 
 use super::{installed, process_output};
 use crate::error::Error;
 use crate::exit::{FAILED, PASSED, UNDECIDED, WRONG_USAGE};
 use crate::kit::Kit;
-use crate::kit::sources::HIDE_SOURCE;
+use crate::kit::sources::{self, HIDE_SOURCE};
 use crate::os::archive::{read_file, read_within};
 use crate::terminal::{self, interrupt};
 use crate::threads;
@@ -41,7 +44,15 @@ pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub struct Runner {
     pub(crate) program: PathBuf,
     pub(crate) options: String,
+    /// An environment variable of its processes.
+    variable: Option<(&'static str, String)>,
     _in_use: Option<File>,
+}
+
+impl Clone for Runner {
+    fn clone(&self) -> Runner {
+        Runner { variable: self.variable.clone(), ..Runner::new(self.program.clone(), &self.options) }
+    }
 }
 
 /// A process that has exited.
@@ -70,28 +81,80 @@ impl Exited {
     }
 }
 
-/// The parts of a run's result that a trace needs.
-#[derive(Deserialize)]
-struct RunResult {
+/// The result of a scenario.
+#[derive(Debug, Deserialize)]
+pub struct RunResult {
     error: Option<SyntaxError>,
-    failure: Option<Verdict>,
+    /// The failure that ended the run, if any.
+    pub failure: Option<Verdict>,
+    /// True if the scenario has `finish with cuts`.
+    #[serde(default)]
+    pub has_lasting_cuts: bool,
     #[serde(default)]
     actions: Vec<ActionResult>,
     trace: Option<TraceFile>,
 }
 
-#[derive(Deserialize)]
+#[derive(Debug, Deserialize)]
 struct SyntaxError {
     line: usize,
     message: String,
 }
 
-#[derive(Deserialize)]
-struct ActionResult {
+/// What became of a scenario's action.
+#[derive(Debug, Deserialize)]
+pub struct ActionResult {
     line: usize,
-    verb: String,
+    /// Its name, such as `crash`.
+    pub verb: String,
+    /// Its line in the scenario.
+    pub text: String,
+    /// When it fired, in microseconds.
+    at_us: Option<u64>,
     skipped: Option<String>,
     pending: bool,
+}
+
+#[derive(Deserialize)]
+struct QuizResult {
+    finding: Finding,
+}
+
+impl RunResult {
+    /// Prints a warning for each action that was skipped. After a failure, one that was still waiting needs none.
+    pub fn warn_of_skipped_actions(&self) {
+        for ActionResult { line, verb, skipped, pending, .. } in &self.actions {
+            if let Some(reason) = skipped
+                && (!pending || self.failure.is_none())
+            {
+                terminal::say(format_args!("warning: skipped `{verb}` on line {line}: {reason}"));
+            }
+        }
+    }
+
+    /// The actions that fired, up to the failure, in the order in which they did.
+    pub fn fired(&self) -> Vec<&ActionResult> {
+        let end = self.failure.as_ref().map_or(u64::MAX, |failure| failure.at_us);
+        let mut fired: Vec<&ActionResult> = self.actions.iter().collect();
+        fired.retain(|action| action.at_us.is_some_and(|at| at <= end));
+        fired.sort_by_key(|action| action.at_us);
+        fired
+    }
+
+    /// The failure's report, which quotes the code of the kit at `root`.
+    pub fn report(&self, root: &Path) -> Option<Report> {
+        let failure = self.failure.as_ref()?;
+        let recorded = self.trace.as_ref().and_then(|trace| trace.report.clone());
+        let mut report = recorded.unwrap_or_else(|| Report::from_text(&failure.report));
+        for file in report.files() {
+            file.source = sources::matching(root, &file.path, file.hash).unwrap_or_default();
+        }
+        Some(report)
+    }
+}
+
+fn decoded<T: DeserializeOwned>(json: &str) -> Result<T, Error> {
+    serde_json::from_str(json).map_err(|why| Error::Kit(format!("cannot read the run's result: {why}")))
 }
 
 /// Reads a scenario file.
@@ -108,7 +171,7 @@ pub fn read_scenario(file: &Path) -> Result<String, Error> {
 impl Runner {
     /// The binary at `program`. `options` select its code in replay commands, like [`crate::kit::Code::suffix`].
     pub fn new(program: PathBuf, options: &str) -> Runner {
-        Runner { _in_use: installed::mark_in_use(&program), program, options: options.into() }
+        Runner { _in_use: installed::mark_in_use(&program), program, options: options.into(), variable: None }
     }
 
     /// Copies the binary at `built` to a place where later builds do not overwrite it.
@@ -118,15 +181,25 @@ impl Runner {
     /// If it cannot be copied.
     pub fn install(kit: &Kit, built: &Path, options: &str) -> Result<Runner, Error> {
         let code = options.replace(|letter: char| !letter.is_alphanumeric(), "-");
-        let folder = kit.target().join("lab").join("runners").join(format!("code{code}"));
+        let folder = Runner::folder(kit).join(format!("code{code}"));
         let (program, _in_use) =
             installed::install(built, &folder).map_err(|error| Error::file("write to", &folder, &error))?;
-        Ok(Runner { program, options: options.into(), _in_use })
+        Ok(Runner { program, options: options.into(), variable: None, _in_use })
+    }
+
+    /// The folder of those copies.
+    pub fn folder(kit: &Kit) -> PathBuf {
+        kit.target().join("lab").join("runners")
+    }
+
+    /// The same binary, with an environment variable.
+    pub fn with_variable(&self, name: &'static str, value: String) -> Runner {
+        Runner { variable: Some((name, value)), ..self.clone() }
     }
 
     pub(crate) fn command(&self, subcommand: &str) -> Command {
         let mut command = crate::os::worker(&self.program);
-        command.args([subcommand, "--options", &self.options]);
+        command.args([subcommand, "--options", &self.options]).envs(self.variable.clone());
         command
     }
 
@@ -136,8 +209,41 @@ impl Runner {
     ///
     /// If the process ends without a result. A malformed scenario or a failed check is a result.
     pub fn run(&self, name: &str, scenario: &str) -> Result<String, Error> {
-        let exited =
-            self.execute(self.command("run").args([MARK_VERDICT, &format!("--name={name}")]), scenario)?;
+        self.json_of(self.command("run").arg(format!("--name={name}")), name, scenario)
+    }
+
+    /// Like [`Runner::run`], but decodes the result.
+    ///
+    /// # Errors
+    ///
+    /// Also if the scenario is malformed.
+    pub fn result(&self, name: &str, scenario: &str) -> Result<RunResult, Error> {
+        let result: RunResult = decoded(&self.run(name, scenario)?)?;
+        match &result.error {
+            Some(SyntaxError { line, message }) => {
+                Err(Error::Usage(format!("{name}, line {line}: {message}")))
+            }
+            None => Ok(result),
+        }
+    }
+
+    /// Searches a stage for a run with at most this many faults that the quiz can ask about.
+    ///
+    /// # Errors
+    ///
+    /// If the machine is at fault, or if the user interrupts the search.
+    pub fn find_for_quiz(&self, stage: &str, faults: usize) -> Result<Finding, Error> {
+        let mut command = self.command("quiz");
+        command.args([stage, "--servers=3", "--seeds=1"]).arg(format!("--faults={faults}"));
+        command.arg(format!("--seconds={}", TIME_MAX.as_secs() / 2));
+        match self.json_of(&mut command, "search", "") {
+            Err(Error::ScenarioDied(_)) => Ok(Finding::Unsuitable),
+            json => Ok(decoded::<QuizResult>(&json?)?.finding),
+        }
+    }
+
+    fn json_of(&self, command: &mut Command, name: &str, input: &str) -> Result<String, Error> {
+        let exited = self.execute(command.arg(MARK_VERDICT), input)?;
         // Any earlier lines are the output of the student's code.
         match exited.output.lines().next_back() {
             Some(line) if line.starts_with("{\"") && line.ends_with('}') => Ok(line.into()),
@@ -147,18 +253,9 @@ impl Runner {
 
     /// Runs a scenario file, warns of skipped actions, and returns the trace.
     pub(crate) fn trace(&self, file: &Path) -> Result<TraceFile, Error> {
-        let name = file.display().to_string();
-        let text = read_scenario(file)?;
-        let RunResult { error, failure, actions, trace } = serde_json::from_str(&self.run(&name, &text)?)
-            .map_err(|why| Error::Kit(format!("cannot read the run's result: {why}")))?;
-        if let Some(SyntaxError { line, message }) = error {
-            return Err(Error::Usage(format!("{name}, line {line}: {message}")));
-        }
-        for ActionResult { line, verb, skipped, pending } in actions {
-            if let Some(reason) = skipped.filter(|_| !pending || failure.is_none()) {
-                terminal::say(format_args!("warning: skipped `{verb}` on line {line}: {reason}"));
-            }
-        }
+        let result = self.result(&file.display().to_string(), &read_scenario(file)?)?;
+        result.warn_of_skipped_actions();
+        let RunResult { failure, trace, .. } = result;
         let mut trace = trace.ok_or_else(|| Error::no_trace(&failure.unwrap_or_default().report))?;
         trace.run.options.clone_from(&self.options);
         Ok(trace)

@@ -11,7 +11,7 @@ use crate::error::Error;
 use crate::threads;
 
 /// Set for a command that another has started, and that must end when its standard input closes.
-pub const UNTIL_INPUT_CLOSES: &str = "LAB_UNTIL_INPUT_CLOSES";
+pub(crate) const UNTIL_INPUT_CLOSES: &str = "LAB_UNTIL_INPUT_CLOSES";
 
 /// True if this command belongs to `watch`, which has the keyboard.
 pub fn is_background_job() -> bool {

@@ -25,6 +25,17 @@ pub struct Mutant {
     pub(crate) change: Option<Change>,
 }
 
+impl Mutant {
+    /// True if both mutants change the same function.
+    pub fn shares_function_with(&self, other: &Mutant) -> bool {
+        self.file == other.file && self.extent == other.extent
+    }
+
+    pub(crate) fn small_change(&self) -> &Change {
+        self.change.as_ref().expect("a small change is one replacement")
+    }
+}
+
 /// A replacement in a source file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Change {

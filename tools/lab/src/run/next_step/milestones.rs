@@ -7,6 +7,7 @@ use super::ranking::last_working_task;
 use super::version::Git;
 use super::{Position, Work};
 use crate::kit::prerequisites::builds_on;
+use crate::kit::puzzles::QUIZ_STAGES;
 use crate::run::status::Status;
 
 /// The number of seeds needed to expose most rare failures.
@@ -59,6 +60,10 @@ impl<'a> Work<'a> {
             let option = if stage.is_optional { format!(" --stage {id}") } else { String::new() };
             text += &format!("Watch your cluster in a browser:\n      cargo lab play{option}{suffix}\n");
         }
+        // The offer at the end of the core stages covers them all.
+        if QUIZ_STAGES.contains(&id.as_str()) && id != END_OF_CORE {
+            text += &format!("Solve puzzles about your code:\n      cargo lab quiz {id}\n");
+        }
         // The end of the route has the same offer.
         if !matches!(self.position(), Position::Finished) && !self.catalog.is_optional_lab(stage.lab()) {
             text += &self.cluster_and_quiz(suffix);
@@ -83,10 +88,10 @@ impl<'a> Work<'a> {
             return String::new();
         }
         if !cfg!(unix) {
-            return "Take a quiz on your code:\n      cargo lab quiz\n".into();
+            return "Solve puzzles about your code:\n      cargo lab quiz\n".into();
         }
         format!(
-            "Run your store as a real cluster, or take a quiz on your code:\n      \
+            "Run your store as a real cluster, or solve puzzles about your code:\n      \
              cargo lab cluster{suffix}\n      cargo lab quiz\n"
         )
     }

@@ -11,7 +11,7 @@ use lablauncher::code::Whose;
 pub(crate) struct SheetArguments {
     /// Instead of asking, write a sheet with three questions for each student, and a separate key. PATH is a results
     /// folder of `cargo lab grade`, or one submission. Rerunning the command resumes it.
-    #[arg(long, value_name = "PATH", conflicts_with = "seed")]
+    #[arg(long, value_name = "PATH", conflicts_with_all = ["seed", "port", "no_open"])]
     pub(crate) sheets: Option<PathBuf>,
     /// The folder for the sheets and keys, instead of `lab/interviews` in cargo's target folder.
     #[arg(long, value_name = "FOLDER", requires = "sheets")]

@@ -1,11 +1,14 @@
 //! `cargo lab quiz --sheets`: writes an interview sheet and its key for each student.
 //!
-//! A submission is built and run as `grade` does it, in the same sandbox. `students.rs` finds the submissions, and
-//! `pages.rs` lays out the questions.
+//! A submission is built and run as `grade` does it, in the same sandbox. `students.rs` finds the submissions,
+//! `chooser.rs` and `suite.rs` find changes that the tests catch, and `pages.rs` lays out the questions.
 
 mod args;
+mod chooser;
 mod pages;
+mod question;
 mod students;
+mod suite;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -17,10 +20,12 @@ use lab::terminal::progress::Progress;
 use lab::terminal::put;
 use labgrading::{Catalog, Test};
 use laboutput::Folder;
-use labquiz::{Question, Quiz, Solution};
+use labquiz::Solution;
 use labworktree::WorkTree;
 use serde::{Deserialize, Serialize};
 
+use self::chooser::Chooser;
+use self::question::Question;
 use self::students::{FOLDERS, Students};
 use crate::class::intake::discover;
 use crate::class::intake::submission::Submission;
@@ -208,13 +213,13 @@ impl Writer<'_> {
         let (tree, kit) = self.grader.work_tree();
         let (files, tests) = (grader::overlay(submission), self.tests.clone());
         let solution = Solution { catalog: self.catalog, tree, kit, code: self.students.code, files, tests };
-        let mut quiz =
-            Quiz::new(&solution, &self.students.stages, self.secret.number(&format!("{LABEL}{name}")))?;
+        let mut chooser =
+            Chooser::new(&solution, &self.students.stages, self.secret.number(&format!("{LABEL}{name}")))?;
         let mut questions = Vec::new();
         while questions.len() < QUESTIONS {
-            match quiz.next(&|text| progress.say(format!("{position}: {text}")))? {
+            match chooser.next(&|text| progress.say(format!("{position}: {text}")))? {
                 Some(question) => questions.push(question),
-                None => return Ok((questions, quiz.reasons())),
+                None => return Ok((questions, chooser.reasons())),
             }
         }
         Ok((questions, Vec::new()))

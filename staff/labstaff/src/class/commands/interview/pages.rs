@@ -8,9 +8,10 @@ use std::time::Duration;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use lab::picture;
-use labquiz::{ALTERNATIVES, DiffLine, LineKind, PROMPT, Question};
+use labquiz::{DiffLine, Excerpt, LineKind};
 use labtrace::report::{Layout, SectionKind};
 
+use super::question::{ALTERNATIVES, PROMPT, Question};
 use crate::class::feedback::escape;
 
 const STYLE: &str = include_str!("print.css");
@@ -44,7 +45,7 @@ pub(super) fn key(name: &str, questions: &[Question], reasons: &[String]) -> Str
     for (question, number) in questions.iter().zip(1..) {
         let answer =
             question.answer().into_iter().map(|(label, text)| element("dt", label) + &element("dd", &text));
-        let changed = question.diff.iter().filter(|line| line.kind != LineKind::Kept);
+        let changed = question.excerpt.diff.iter().filter(|line| line.kind != LineKind::Kept);
         body += &format!(
             "{}{}<dl>\n{}</dl>\n",
             heading(question, number),
@@ -67,10 +68,11 @@ pub(super) fn key(name: &str, questions: &[Question], reasons: &[String]) -> Str
 
 /// A question's heading and its change.
 fn change(question: &Question, number: usize) -> String {
-    heading(question, number) + &diff(question.diff.iter())
+    heading(question, number) + &diff(question.excerpt.diff.iter())
 }
 
-fn heading(Question { file, function, .. }: &Question, number: usize) -> String {
+fn heading(question: &Question, number: usize) -> String {
+    let Excerpt { file, function, .. } = &question.excerpt;
     element("h2", &format!("{number}. {function}, in {file}"))
 }
 
@@ -121,12 +123,13 @@ mod tests {
 
     fn question() -> Question {
         Question {
-            file: MARKUP.into(),
-            function: MARKUP.into(),
-            diff: vec![DiffLine { kind: LineKind::Removed, number: Some(7), text: MARKUP.into() }],
+            excerpt: Excerpt {
+                file: MARKUP.into(),
+                function: MARKUP.into(),
+                diff: vec![DiffLine { kind: LineKind::Removed, number: Some(7), text: MARKUP.into() }],
+            },
             test: Catalog::load().unwrap().test("2a::re_election").unwrap().clone(),
             seed: 1,
-            rule_id: "ONE_LEADER".into(),
             rule: "a term has at most one leader".into(),
             summary: format!("two leaders {MARKUP}"),
             faults: vec!["crashes"],

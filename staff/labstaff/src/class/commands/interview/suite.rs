@@ -13,23 +13,23 @@ use lab::run::runner::{failure_of, workers};
 use lab::students::{labs, up_to_lab};
 use lab::threads;
 use labgrading::{Faults, SeedRange, Stage, Test};
+use labquiz::Solution;
+use labquiz::mutation::{Mutated, VARIABLE};
 use labworktree::Overlay;
 
-use crate::mutation::{Mutated, VARIABLE};
-use crate::question::Kill;
-use crate::solution::Solution;
+use super::question::Kill;
 
 /// The number of seeds for each test without faults.
 const HEALTHY_SEEDS: u64 = 3;
 
 /// The number of seeds for each test with faults. A failure that needs more is too rare to predict.
-pub(crate) const FAULTY_SEEDS: u64 = 2;
+pub(super) const FAULTY_SEEDS: u64 = 2;
 
 /// The maximum number of tests that run at once. All those after the first failure are wasted.
 const PARALLEL_MAX: usize = 4;
 
 /// What the tests say about a mutant, on one seed.
-pub(crate) enum Trial<'a> {
+pub(super) enum Trial<'a> {
     /// It works without faults, and violates safety or liveness with them.
     Killed(Kill<'a>),
     /// Every test passes.
@@ -39,12 +39,12 @@ pub(crate) enum Trial<'a> {
 }
 
 /// The tests of one lab.
-pub(crate) struct Suite<'a> {
+pub(super) struct Suite<'a> {
     binaries: Binaries,
     /// The folder with all its binaries.
     folder: PathBuf,
     /// The mutants that compile.
-    pub(crate) mutants: BTreeSet<usize>,
+    pub(super) mutants: BTreeSet<usize>,
     /// The tests without faults that the solution passes.
     healthy: Vec<&'a Test>,
     /// The tests without faults of later stages, with the binaries of each lab.
@@ -54,25 +54,25 @@ pub(crate) struct Suite<'a> {
     /// Whether the solution passes each of those, as far as that has mattered.
     passes: RefCell<BTreeMap<&'a str, bool>>,
     /// Why some stages have no questions.
-    pub(crate) obstacle: Option<String>,
+    pub(super) obstacle: Option<String>,
 }
 
 impl Drop for Suite<'_> {
     fn drop(&mut self) {
-        // No later quiz can use them, and a leftover does no harm.
+        // No later run can use them, and a leftover does no harm.
         let _ = std::fs::remove_dir_all(&self.folder);
     }
 }
 
 impl<'a> Suite<'a> {
     /// Builds the tests of `stages`, which are a lab's first ones, with as many of the `wanted` mutants as compile.
-    pub(crate) fn build(
+    pub(super) fn build(
         solution: &Solution<'a>,
         stages: &[&Stage],
         mutated: &Mutated,
         wanted: BTreeSet<usize>,
     ) -> Result<Suite<'a>, Error> {
-        let Solution { catalog, kit, code, tree, .. } = *solution;
+        let Solution { catalog, kit, code, .. } = *solution;
         let tests_of = |stage: &Stage| {
             Vec::from_iter(solution.tests.iter().copied().filter(|test| test.stage() == stage.id))
         };
@@ -80,16 +80,9 @@ impl<'a> Suite<'a> {
         solution.lay_over(Overlay::default())?;
         build::lint(kit, &tests, code)?;
         let later = later_tests(solution, stages);
-        let compiling = mutated.compiling(wanted, |wanted| {
-            solution.lay_over(mutated.overlay(tree.files(), wanted, 0))?;
-            build::compile_errors(catalog, kit, &tests, code)
-        });
-        if let Err(Error::Kit(_)) = compiling {
-            // If the solution itself does not compile, that is the error to report.
-            solution.lay_over(Overlay::default())?;
-            build::stages(catalog, kit, &tests, code, Some(&mut String::new()))?;
-        }
-        let mutants = compiling?;
+        let errors = || build::compile_errors(catalog, kit, &tests, code);
+        let alone = || build::stages(catalog, kit, &tests, code, Some(&mut String::new()));
+        let mutants = solution.lay_over_mutants(mutated, wanted, errors, alone)?;
         let built = build::stages_unchecked(catalog, kit, &tests, code, Some(&mut String::new()))?;
         let binaries = built.copied_to(&folder(solution, stages))?.verdicts_only();
         let mut suite = Suite {
@@ -143,7 +136,7 @@ impl<'a> Suite<'a> {
     }
 
     /// True if it has a test with faults in one of these stages.
-    pub(crate) fn covers_any(&self, stages: &[&Stage]) -> bool {
+    pub(super) fn covers_any(&self, stages: &[&Stage]) -> bool {
         self.faulty.iter().any(|test| stages.iter().any(|stage| stage.id == test.stage()))
     }
 
@@ -153,7 +146,7 @@ impl<'a> Suite<'a> {
     }
 
     /// Runs a mutant on `seed`, which it reaches only if it has survived the earlier ones.
-    pub(crate) fn try_mutant(&self, number: usize, seed: u64) -> Result<Trial<'a>, Error> {
+    pub(super) fn try_mutant(&self, number: usize, seed: u64) -> Result<Trial<'a>, Error> {
         let binaries = self.mutant(number);
         let is_healthy = |first, last| {
             let failure = first_failure(&self.healthy, &binaries, SeedRange { first, last }, |_, _| Ok(true));
