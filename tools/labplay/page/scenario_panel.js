@@ -84,7 +84,7 @@ export class ScenarioPanel {
     const timeOf = ({ at_us, due_us, pending }) => at_us ?? (pending ? Math.max(due_us, run.end) : due_us);
     const actions = [...outcome.actions].sort((one, other) => timeOf(one) - timeOf(other));
     const past = actions.filter((action) => timeOf(action) <= time).length;
-    const hint = { raft: playWords.noActions, service: playWords.noOperations, lock: playWords.noLockCalls, sharded: playWords.noCalls }[system];
+    const hint = { raft: session.puzzle ? playWords.quiz.noActions : playWords.noActions, service: playWords.noOperations, lock: playWords.noLockCalls, sharded: playWords.noCalls }[system];
     const isNew = render(list, [revision, past], () => (actions.length === 0 ? [html("li", { class: "hint" }, hint)] : actions.map((action, place) =>
       html("li", { "data-future": place >= past },
         html("button", { type: "button", class: "item", click: () => page.dispatch({ type: "seek", time: timeOf(action) + REACTION_TIME }) },

@@ -138,8 +138,8 @@ export class ScenarioSession extends Session {
     const { start_us = 0 } = outcome.header;
     this.page?.load(run, startsOver ? start_us : time === undefined ? undefined : Math.max(time, start_us));
     this.page ??= new Page(run, this);
-    // In lab 4, nothing happens until the reader acts.
-    if (startsOver && outcome.header.system !== "sharded" && !reducedMotion.matches && !this.page.player.isPlaying) this.page.togglePlayback();
+    // In lab 4, nothing happens until the reader acts. In a quiz, they first read the change.
+    if (startsOver && !this.puzzle && outcome.header.system !== "sharded" && !reducedMotion.matches && !this.page.player.isPlaying) this.page.togglePlayback();
   }
 
   /**
@@ -254,7 +254,7 @@ export class ScenarioSession extends Session {
     if (this.lackOfProgress) {
       const { from, to, symptom } = this.lackOfProgress;
       const link = { label: playWords.show, click: () => this.page?.dispatch({ type: "seek", time: from }) };
-      notices.push({ tone: "warning", title: say(playWords.noProgress, { from: seconds(from), to: seconds(to) }), text: symptom, link });
+      notices.push({ tone: "warning", title: say(playWords.noProgress, { from: seconds(from), to: seconds(to) }), text: symptom + (this.about.quiz?.puzzle ? playWords.quiz.useFinish : ""), link });
     }
     if (this.discarded > 0) {
       const link = { label: playWords.restore, click: () => this.restore(this.undoStack, this.redoStack) };

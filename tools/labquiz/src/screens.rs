@@ -82,8 +82,8 @@ fn change(kind: &str, number: usize, found: &Found<'_>) -> String {
 }
 
 pub(crate) fn puzzle(number: usize, found: &Found<'_>, url: &str) -> String {
-    let task = "The changed code has passed a run without faults. Make it break a rule: crash servers, cut links, or delay \
-                messages. Its cluster is at";
+    let task = "The changed code has passed a run without faults. Make it break a rule: cut a link, fire a timer, or hold \
+                a message, for example. Its cluster is at";
     format!("{}{}  {url}\n", change("Puzzle", number, found), paragraph(task))
 }
 
