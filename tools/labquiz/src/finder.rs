@@ -1,7 +1,7 @@
 //! Searches the changes for failing runs, and chooses the next puzzle or question.
 //!
-//! Every change is tried with single faults before any is tried with pairs. A change whose run breaks a rule that the
-//! learner has yet to break is a puzzle, and comes before the questions.
+//! A change whose run breaks a rule that the learner has yet to break is a puzzle, and comes before the questions.
+//! Only single faults are tried: pairs take ten to thirty times as long, and hardly ever catch another change.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -38,8 +38,7 @@ pub(crate) struct Finder<'a> {
     builds: &'a Builds<'a>,
     /// By part: the build with all its changes.
     runners: BTreeMap<usize, Runner>,
-    /// Each with the number of faults to try next.
-    untried: VecDeque<(SmallChange, usize)>,
+    untried: VecDeque<SmallChange>,
     reserve: Vec<Found<'a>>,
     /// The stage and the rule of each puzzle and question so far.
     asked: Vec<(&'a str, String)>,
@@ -49,9 +48,9 @@ pub(crate) struct Finder<'a> {
 
 impl<'a> Finder<'a> {
     pub(crate) fn new(changes: Changes<'a>, builds: &'a Builds<'a>) -> Finder<'a> {
-        let mut untried: Vec<_> = changes.all.iter().map(|change| (change.clone(), 1)).collect();
+        let mut untried = changes.all.clone();
         // Each lab needs a build of its own.
-        untried.sort_by_key(|(change, _)| change.part);
+        untried.sort_by_key(|change| change.part);
         let runners = BTreeMap::new();
         Finder {
             changes,
@@ -71,12 +70,10 @@ impl<'a> Finder<'a> {
             if let Some(index) = self.reserve.iter().position(|found| self.is_puzzle(found, solved)) {
                 return Ok(Some(Found { is_puzzle: true, ..self.reserve.remove(index) }));
             }
-            // Pairs take so long that they wait until nothing else is left.
-            match self.untried.front() {
-                Some((_, 1)) if self.reserve.len() < limit => self.try_next(progress)?,
-                Some(_) if self.reserve.is_empty() => self.try_next(progress)?,
-                _ => break,
+            if self.untried.is_empty() || self.reserve.len() >= limit {
+                break;
             }
+            self.try_next(progress)?;
         }
         let freshest = (0..self.reserve.len()).min_by_key(|&index| self.uses(&self.reserve[index]));
         Ok(freshest.map(|index| self.reserve.remove(index)))
@@ -112,31 +109,24 @@ impl<'a> Finder<'a> {
     }
 
     fn try_next(&mut self, progress: &Progress) -> Result<(), Error> {
-        let part = self.untried[0].0.part;
+        let part = self.untried[0].part;
         let Some(runner) = self.runners.get(&part) else {
             progress.say(format!("building {} with its changes", self.changes.parts[part].lab.package));
             return self.build(part);
         };
-        let (change, faults) = self.untried.pop_front().expect("there is a next change");
-        let alike = self.untried.iter().filter(|(_, other)| *other == faults).count();
-        self.tried += usize::from(faults == 1);
-        progress.say(match faults {
-            1 => format!("trying change {} of at most {}", self.tried, self.tried + alike),
-            _ => format!("trying pairs of faults, which is slow; {} changes to go", alike + 1),
-        });
+        let change = self.untried.pop_front().expect("there is a next change");
+        self.tried += 1;
+        progress.say(format!("trying change {} of at most {}", self.tried, self.tried + self.untried.len()));
         let changed = runner.with_variable(VARIABLE, change.mutant.number.to_string());
-        let (stage, finding) = first_finding(&changed, &self.changes.parts[part].stages, faults)?;
-        match finding {
-            Finding::Passes if faults == 1 => self.untried.push_back((change, 2)),
-            // A change that an earlier stage's search catches is about that stage.
-            Finding::Fails(known) if self.changes.asks_about(&stage.id) => {
-                if let Some(result) = blames_change(&known, &changed, runner)? {
-                    let excerpt = self.changes.excerpt(&change);
-                    let plain = self.changes.plain(&change);
-                    self.reserve.push(Found { stage, excerpt, plain, known, result, is_puzzle: false });
-                }
-            }
-            _ => {}
+        let (stage, finding) = first_finding(&changed, &self.changes.parts[part].stages)?;
+        // A change that an earlier stage's search catches is about that stage.
+        if let Finding::Fails(known) = finding
+            && self.changes.asks_about(&stage.id)
+            && let Some(result) = blames_change(&known, &changed, runner)?
+        {
+            let excerpt = self.changes.excerpt(&change);
+            let plain = self.changes.plain(&change);
+            self.reserve.push(Found { stage, excerpt, plain, known, result, is_puzzle: false });
         }
         Ok(())
     }
@@ -145,14 +135,14 @@ impl<'a> Finder<'a> {
     fn build(&mut self, index: usize) -> Result<(), Error> {
         let built = self.builds.with_mutants(&self.changes.parts[index], self.changes.wanted(index));
         let Some((runner, mut mutants)) = self.changes.noting(self.changes.parts[index].lab, built)? else {
-            self.untried.retain(|(change, _)| change.part != index);
+            self.untried.retain(|change| change.part != index);
             return Ok(());
         };
         let own = runner.with_variable(VARIABLE, "0".into());
         let mut stages = Vec::new();
         for &stage in &self.changes.parts[index].stages {
             // Otherwise, the search would find the learner's own bug for every change.
-            if own.find_for_quiz(&stage.id, 1)? != Finding::Passes {
+            if own.find_for_quiz(&stage.id)? != Finding::Passes {
                 let name = stage.id.to_uppercase();
                 self.changes
                     .obstacles
@@ -165,7 +155,7 @@ impl<'a> Finder<'a> {
             mutants.clear();
         }
         self.changes.parts[index].stages = stages;
-        self.untried.retain(|(change, _)| change.part != index || mutants.contains(&change.mutant.number));
+        self.untried.retain(|change| change.part != index || mutants.contains(&change.mutant.number));
         self.runners.insert(index, own);
         Ok(())
     }
@@ -173,16 +163,12 @@ impl<'a> Finder<'a> {
 
 /// The first of `stages` whose search does not pass. The last one has the most faults and checks, so if its search passes,
 /// the others are not tried.
-fn first_finding<'a>(
-    changed: &Runner,
-    stages: &[&'a Stage],
-    faults: usize,
-) -> Result<(&'a Stage, Finding), Error> {
+fn first_finding<'a>(changed: &Runner, stages: &[&'a Stage]) -> Result<(&'a Stage, Finding), Error> {
     let (last, earlier) = stages.split_last().expect("a part with changes has a stage");
-    let in_last = changed.find_for_quiz(&last.id, faults)?;
+    let in_last = changed.find_for_quiz(&last.id)?;
     if matches!(in_last, Finding::Fails(_)) {
         for stage in earlier {
-            let finding = changed.find_for_quiz(&stage.id, faults)?;
+            let finding = changed.find_for_quiz(&stage.id)?;
             if finding != Finding::Passes {
                 return Ok((stage, finding));
             }

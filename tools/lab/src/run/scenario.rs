@@ -227,14 +227,14 @@ impl Runner {
         }
     }
 
-    /// Searches a stage for a run with at most this many faults that the quiz can ask about.
+    /// Searches a stage for a run that the quiz can ask about.
     ///
     /// # Errors
     ///
     /// If the machine is at fault, or if the user interrupts the search.
-    pub fn find_for_quiz(&self, stage: &str, faults: usize) -> Result<Finding, Error> {
+    pub fn find_for_quiz(&self, stage: &str) -> Result<Finding, Error> {
         let mut command = self.command("quiz");
-        command.args([stage, "--servers=3", "--seeds=1"]).arg(format!("--faults={faults}"));
+        command.args([stage, "--servers=3", "--seeds=1", "--single-faults"]);
         command.arg(format!("--seconds={}", TIME_MAX.as_secs() / 2));
         match self.json_of(&mut command, "search", "") {
             Err(Error::ScenarioDied(_)) => Ok(Finding::Unsuitable),

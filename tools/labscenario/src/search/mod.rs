@@ -59,9 +59,9 @@ pub struct Search {
     seconds: u32,
     #[arg(long)]
     jobs: Option<NonZero<usize>>,
-    /// For the quiz: at most this many faults, and no stalls, whose lines differ between its builds.
+    /// For the quiz: no pairs of faults, and no stalls, whose lines differ between its builds.
     #[arg(long)]
-    faults: Option<usize>,
+    single_faults: bool,
 }
 
 /// The result of a search.
@@ -173,7 +173,7 @@ impl Explorer<'_> {
     fn explore(&self) -> Result<Conclusion, NoReply> {
         let mut tallies = Vec::new();
         for pass in passes(self.stage, self.search.servers) {
-            if self.search.faults.is_some_and(|limit| pass.1.len() > limit || pass.1 == [Kind::Stall]) {
+            if self.search.single_faults && (pass.1.len() > 1 || pass.1 == [Kind::Stall]) {
                 continue;
             }
             let (total, done) = (self.count(pass)?, AtomicUsize::new(0));
