@@ -17,7 +17,7 @@ use labworktree::Overlay;
 
 use crate::builds::Builds;
 
-/// Until a quiz has had a puzzle, there may be none left. So its search then pauses after this many further questions.
+/// Until a quiz has had a puzzle, there may be none left. So its search then pauses while this many questions wait.
 const QUESTIONS_MAX: usize = 3;
 
 /// A change, with a run that fails because of it.
@@ -65,7 +65,7 @@ impl<'a> Finder<'a> {
     }
 
     pub(crate) fn next(&mut self, solved: &Solved, progress: &Progress) -> Result<Option<Found<'a>>, Error> {
-        let limit = if self.has_had_puzzle { usize::MAX } else { self.reserve.len() + QUESTIONS_MAX };
+        let limit = if self.has_had_puzzle { usize::MAX } else { QUESTIONS_MAX };
         loop {
             if let Some(index) = self.reserve.iter().position(|found| self.is_puzzle(found, solved)) {
                 return Ok(Some(Found { is_puzzle: true, ..self.reserve.remove(index) }));
