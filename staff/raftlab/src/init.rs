@@ -6,8 +6,9 @@ use lab::kit::identity::{Course, Identity};
 use lab::kit::pristine::{self, ORIGINAL};
 use lab::kit::{Kit, answers};
 use lab::terminal::{STRONG, painted, put};
-use lab::{Error, commands};
+use lab::{Error, commands, students};
 use laboutput::quoted;
+use labrelease::student_kit::CATALOG;
 use labrelease::{Files, note_on_answers};
 
 /// The files of the student kit, with their paths.
@@ -19,6 +20,8 @@ const ANSWERS: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/answers.rs
 /// Writes the kit into `folder`, or updates the kit already in it. `force` also replaces a course's kit, or a newer one.
 pub(crate) fn run(folder: &Path, force: bool, with_answers: bool) -> Result<(), Error> {
     commands::watch_for_interrupts()?;
+    let (_, catalog) = FILES.iter().find(|(path, _)| *path == CATALOG).expect("every kit has a catalogue");
+    students::use_catalog(&String::from_utf8_lossy(catalog));
     let place = std::path::absolute(folder).map_err(|error| Error::file("find", folder, &error))?;
     if let Some(kit) = kit_around(&place) {
         if kit != place && kit.file_name() != place.file_name() {

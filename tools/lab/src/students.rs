@@ -1,25 +1,34 @@
 //! The crates, modules and files that students write, as listed in the catalogue.
 
-use std::sync::LazyLock;
+use std::sync::OnceLock;
 
 use labgrading::{Catalog, CatalogError, Lab, Owner, is_of_module};
 
-/// The kit's catalogue, which is parsed once.
+static CATALOG: OnceLock<Result<Catalog, CatalogError>> = OnceLock::new();
+
+/// The catalogue of the kit around the current folder, which is read once.
 ///
 /// # Errors
 ///
 /// Returns the first error in the catalogue. Call this first: the functions below panic if the catalogue is invalid.
 pub fn catalog() -> Result<&'static Catalog, CatalogError> {
-    CATALOG.as_ref().map_err(CatalogError::clone)
+    CATALOG.get_or_init(load).as_ref().map_err(CatalogError::clone)
 }
 
-static CATALOG: LazyLock<Result<Catalog, CatalogError>> = LazyLock::new(|| Catalog::read(CATALOG_TEXT));
+/// Supplies the catalogue to a program that runs outside any kit. Call this before any other function here.
+pub fn use_catalog(text: &str) {
+    CATALOG.get_or_init(|| Catalog::read(text));
+}
 
 #[cfg(not(test))]
-const CATALOG_TEXT: &str = labgrading::CATALOG_TEXT;
+fn load() -> Result<Catalog, CatalogError> {
+    Catalog::load()
+}
 
 #[cfg(test)]
-const CATALOG_TEXT: &str = include_str!("../tests/sample-catalog.toml");
+fn load() -> Result<Catalog, CatalogError> {
+    Catalog::read(include_str!("../tests/sample-catalog.toml"))
+}
 
 /// The catalogue of the unit tests, which must not depend on the course's.
 #[cfg(test)]
@@ -29,7 +38,7 @@ pub(crate) fn sample_catalog() -> Catalog {
 
 /// The kit's catalogue, once [`catalog`] has found it valid.
 pub(crate) fn valid() -> &'static Catalog {
-    CATALOG.as_ref().unwrap_or_else(|mistake| panic!("{mistake}"))
+    catalog().unwrap_or_else(|mistake| panic!("{mistake}"))
 }
 
 /// The labs of the kit.

@@ -19,6 +19,7 @@ pub use self::policy::{Credit, Faults, Policy, Precautions};
 pub use self::released::{END_OF_CORE, standard_stages};
 pub(crate) use self::stage::Requirement;
 pub use self::stage::{Scope, Stage};
+use crate::kit_files::{self, CATALOG_FILE};
 use crate::record::SeedRange;
 
 /// All stages and their tests, in course order.
@@ -148,22 +149,19 @@ impl Test {
     }
 }
 
-/// The catalogue that this crate was built with.
-pub const CATALOG_TEXT: &str = include_str!(concat!(env!("OUT_DIR"), "/catalog.toml"));
-
 impl Catalog {
     /// True if every stage of a lab is optional.
     pub fn is_optional_lab(&self, lab: &str) -> bool {
         self.stages.iter().filter(|stage| stage.lab() == lab).all(|stage| stage.is_optional)
     }
 
-    /// The kit's catalogue.
+    /// The catalogue of the kit around the current folder.
     ///
     /// # Errors
     ///
-    /// Returns the first error in the built-in file.
+    /// If the file cannot be read, or else its first error.
     pub fn load() -> Result<Catalog, CatalogError> {
-        Catalog::read(CATALOG_TEXT)
+        Catalog::read(&kit_files::read(CATALOG_FILE).map_err(CatalogError::unreadable)?)
     }
 
     /// Parses the text of a catalogue file.

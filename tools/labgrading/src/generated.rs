@@ -7,7 +7,16 @@
 use std::path::Path;
 use std::{env, fs};
 
-use crate::{Catalog, Requirement, Stage};
+use crate::kit_files::{CATALOG_FILE, kit_root};
+use crate::{Catalog, Requirement, Stage, bytes_hash};
+
+/// The variable in which a build script states the [`catalog_hash`] of its tests. Cargo repeats it in every build.
+pub const CATALOG_HASH: &str = "CATALOG_HASH";
+
+/// Identifies the catalogue of the kit at `root`.
+pub fn catalog_hash(root: &Path) -> String {
+    bytes_hash(&fs::read(root.join(CATALOG_FILE)).unwrap_or_default())
+}
 
 /// Generates the `#[test]` functions of a package with graded tests; call it from the build script. A stage's file
 /// includes them with `include!(concat!(env!("OUT_DIR"), "/raft_2a.rs"))`. If the catalogue lacks the stage, a file
@@ -19,6 +28,12 @@ use crate::{Catalog, Requirement, Stage};
 ///
 /// If called outside a build script.
 pub fn write_tests() {
+    let here = env::current_dir().expect("cargo runs a build script in its package's folder");
+    let root = kit_root(&here).expect("the package is in a kit");
+    // With an absolute path, a kit that is copied together with its `target` folder would watch the original's file.
+    let up = "../".repeat(here.components().count() - root.components().count());
+    println!("cargo::rerun-if-changed={up}{CATALOG_FILE}");
+    println!("cargo::rustc-env={CATALOG_HASH}={}", catalog_hash(root));
     let catalog = match Catalog::load() {
         Ok(catalog) => catalog,
         Err(mistake) => {

@@ -23,17 +23,16 @@ pub struct Hints {
     teaches: BTreeMap<String, Vec<String>>,
 }
 
-/// The text of `handouts/hints.toml` when this crate was compiled.
-pub const HINTS_TEXT: &str = include_str!(concat!(env!("OUT_DIR"), "/hints.toml"));
-
 impl Hints {
-    /// The kit's hints.
+    /// The hints of the kit around the current folder.
     ///
     /// # Errors
     ///
-    /// Returns a description of the first error in the built-in file.
+    /// Says why the file cannot be read, or describes its first error.
     pub fn load() -> Result<Hints, String> {
-        Hints::read(HINTS_TEXT).map_err(|error| format!("handouts/hints.toml: {error}"))
+        const FILE: &str = "handouts/hints.toml";
+        let text = crate::kit_files::read(FILE).map_err(|why| format!("{FILE}: {why}"))?;
+        Hints::read(&text).map_err(|error| format!("{FILE}: {error}"))
     }
 
     /// Parses the text of a hints file, in any language.

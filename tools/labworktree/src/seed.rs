@@ -31,15 +31,6 @@ const TOOL: (&str, &str) = ("lab", "tools/lab");
 /// The one README that a library compiles, as its documentation. The others differ in a student kit.
 const DOCUMENTATION: (&str, &str) = ("labrpc", "labrpc/README.md");
 
-/// The files outside their folders that these packages embed.
-const EMBEDDED: [&str; 2] = ["tests/catalog.toml", "handouts/hints.toml"];
-
-/// The packages whose artifacts may hold those files.
-const CATALOG_USERS: [&str; 3] = ["harness-core", "lab", "labgrading"];
-
-/// The files from which a package's build script is compiled, relative to its folder.
-const SCRIPT_SOURCES: [&str; 2] = ["build.rs", "src/text.rs"];
-
 /// What the copy is going to build.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Builds {
@@ -134,25 +125,18 @@ type Packages = BTreeMap<String, Changed>;
 /// When the inputs of each kind of a package's units last changed. An older unit may hold code that has been removed since.
 #[derive(Clone, Copy)]
 struct Changed {
-    /// The files from which its build script is compiled.
+    /// Its build script.
     script: SystemTime,
-    /// Also the files that it embeds.
-    script_output: SystemTime,
     /// Also its other sources.
     library: SystemTime,
 }
 
 impl Changed {
-    const NEVER: Changed = Changed {
-        script: SystemTime::UNIX_EPOCH,
-        script_output: SystemTime::UNIX_EPOCH,
-        library: SystemTime::UNIX_EPOCH,
-    };
+    const NEVER: Changed = Changed { script: SystemTime::UNIX_EPOCH, library: SystemTime::UNIX_EPOCH };
 
     fn of(&self, kind: Kind) -> SystemTime {
         match kind {
-            Kind::Script => self.script,
-            Kind::ScriptOutput => self.script_output,
+            Kind::Script | Kind::ScriptOutput => self.script,
             Kind::Library => self.library,
         }
     }
@@ -191,7 +175,7 @@ fn adopt_sources(
     for (name, folder) in own {
         let files = below(&copy.root().join(folder).join("src")).into_iter().flatten();
         let files = files.filter_map(|file| Some(file.path().strip_prefix(copy.root()).ok()?.to_owned()));
-        let all = files.chain(EMBEDDED.map(PathBuf::from)).chain([Path::new(folder).join("build.rs")]);
+        let all = files.chain([Path::new(folder).join("build.rs")]);
         let all = all.chain((*name == DOCUMENTATION.0).then(|| DOCUMENTATION.1.into()));
         sources
             .extend(all.filter(|path| copy.root().join(path).is_file()).map(|path| (*name, *folder, path)));
@@ -201,18 +185,11 @@ fn adopt_sources(
         for (name, folder, path) in sources {
             let time = original.root().join(&path).metadata()?.modified()?;
             File::options().append(true).open(copy.root().join(&path))?.set_modified(time)?;
-            let is_embedded = EMBEDDED.map(Path::new).contains(&&*path);
-            if !is_embedded || CATALOG_USERS.contains(&name) {
-                let changed = packages.entry(name.into()).or_insert(Changed::NEVER);
-                let is_of_script = SCRIPT_SOURCES.iter().any(|source| path == Path::new(folder).join(source));
-                if is_of_script {
-                    changed.script = changed.script.max(time);
-                }
-                if is_of_script || is_embedded {
-                    changed.script_output = changed.script_output.max(time);
-                }
-                changed.library = changed.library.max(time);
+            let changed = packages.entry(name.into()).or_insert(Changed::NEVER);
+            if path == Path::new(folder).join("build.rs") {
+                changed.script = changed.script.max(time);
             }
+            changed.library = changed.library.max(time);
         }
     }
     Ok(packages)
@@ -277,10 +254,9 @@ mod tests {
         libraries.map(|file| fs::read_to_string(file.path()).unwrap()).collect()
     }
 
-    /// A kit in miniature: one library includes its README, and the build script of another embeds the catalogue.
-    const KIT: [(&str, &str); 8] = [
+    /// A kit in miniature: one library includes its README, and another the output of its build script.
+    const KIT: [(&str, &str); 7] = [
         ("Cargo.toml", "workspace = { members = ['labrpc', 'tools/labgrading'], resolver = '3' }"),
-        ("tests/catalog.toml", "first"),
         ("labrpc/Cargo.toml", "package = { name = 'labrpc', edition = '2024' }"),
         ("labrpc/README.md", "The simulator."),
         ("labrpc/src/lib.rs", "#![doc = include_str!(\"../README.md\")]"),
@@ -292,9 +268,8 @@ mod tests {
         (
             "tools/labgrading/build.rs",
             r#"fn main() {
-                println!("cargo::rerun-if-changed=../../tests/catalog.toml");
-                let text = std::fs::read("../../tests/catalog.toml").unwrap();
-                std::fs::write(std::env::var("OUT_DIR").unwrap() + "/text", text).unwrap();
+                println!("cargo::rerun-if-changed=build.rs");
+                std::fs::write(std::env::var("OUT_DIR").unwrap() + "/text", "generated").unwrap();
             }"#,
         ),
     ];
@@ -342,7 +317,8 @@ mod tests {
             assert_eq!(compiled(&other), BTreeSet::new(), "{name}, with all packages");
         };
         check_copy("plain");
-        for (path, name) in [("tests/catalog.toml", "catalogue"), ("tools/labgrading/src/lib.rs", "library")]
+        for (path, name) in
+            [("tools/labgrading/build.rs", "build script"), ("tools/labgrading/src/lib.rs", "library")]
         {
             let file = original.root().join(path);
             fs::write(&file, fs::read_to_string(&file).unwrap() + "pub struct More;").unwrap();

@@ -18,7 +18,7 @@ pub(super) fn seed(kit: &Kit, folder: &Path) {
         return;
     }
     let _progress = Progress::new("copying compiled libraries");
-    // A library is compiled without its tests anyway. But a catalogue with a hidden test differs.
+    // A library is compiled without its tests anyway.
     let is_equivalent = |path: &Path| {
         let (Ok(mut original), Ok(released)) = (fs::read(kit.root().join(path)), fs::read(folder.join(path)))
         else {

@@ -8,6 +8,7 @@ use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 
 use labgrading::early_exit::Shortage;
+use labgrading::{CATALOG_HASH, catalog_hash};
 use serde::Deserialize;
 
 use super::activity::Activity;
@@ -37,6 +38,9 @@ struct CargoMessage {
     /// True for an artifact of an earlier build.
     #[serde(default)]
     fresh: bool,
+    /// The variables that a build script has set.
+    #[serde(default)]
+    env: Vec<(String, String)>,
 }
 
 #[derive(Deserialize)]
@@ -288,6 +292,8 @@ pub(super) struct Output {
     pub(super) programs: BTreeMap<String, PathBuf>,
     /// The first warning about a finished function, on one line, in the last lab that has one.
     pub(super) warning: Option<String>,
+    /// True if tests were generated from another version of the catalogue.
+    pub(super) has_other_catalog: bool,
 }
 
 /// The outcome of a build, according to cargo's messages.
@@ -312,6 +318,8 @@ fn read_messages(
     let mut warned_package = String::new();
     for line in BufReader::new(output).lines() {
         let Ok(message) = serde_json::from_str::<CargoMessage>(&line.map_err(cannot_run)?) else { continue };
+        built.output.has_other_catalog |=
+            message.env.iter().any(|(name, hash)| name == CATALOG_HASH && *hash != catalog_hash(kit.root()));
         let package = message.package_id.as_deref().map(package_name).unwrap_or_default().to_owned();
         if let Some(diagnostic) = message.message.filter(|_| message.reason == "compiler-message") {
             let is_error = diagnostic.level.starts_with("error");

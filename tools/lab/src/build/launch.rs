@@ -12,8 +12,7 @@ use std::process::Command;
 use std::{env, fs};
 
 use labgrading::bytes_hash;
-use labgrading::text::decode;
-use labgrading::{CATALOG_TEXT, HINTS_TEXT};
+use labgrading::kit_files::CATALOG_FILE;
 use serde::Deserialize;
 
 use super::recovery;
@@ -29,16 +28,12 @@ const OWNER: &str = "raftlab-owner";
 /// The folder in a shared target folder that has a subfolder for each kit.
 const KITS: &str = "raftlab-kits";
 
-/// The files that the programs contain, each with its text when this program was compiled.
-const BUILT_IN: [(&str, &str); 2] =
-    [("tests/catalog.toml", CATALOG_TEXT), ("handouts/hints.toml", HINTS_TEXT)];
-
 /// Starts this program again if it must use another target folder, and returns its exit code. With `None`, the caller
 /// goes on. `command` has the arguments with which Cargo builds and runs the program.
 ///
 /// # Errors
 ///
-/// If the program cannot be started, or if it was not built from this kit's catalogue and hints.
+/// If the program cannot be started.
 pub fn relaunch(command: &[&str]) -> Result<Option<u8>, Error> {
     let Ok(kit) = Kit::find() else { return Ok(None) };
     let Ok(program) = env::current_exe() else { return Ok(None) };
@@ -61,7 +56,6 @@ pub fn relaunch(command: &[&str]) -> Result<Option<u8>, Error> {
         // The arguments may be relative paths.
         return os::exec(cargo.current_dir(".").arg("--").args(arguments)).map(Some);
     }
-    check_built_in(&kit)?;
     if target == kit.target() {
         return Ok(None);
     }
@@ -113,26 +107,11 @@ fn claim(target: &Path, root: &Path) -> bool {
 pub(crate) fn kit_around(target: &Path) -> Option<PathBuf> {
     let target = target.canonicalize().ok()?;
     let kit = target.parent()?;
-    (target.ends_with("target") && kit.join("tests/catalog.toml").is_file()).then(|| kit.into())
+    (target.ends_with("target") && kit.join(CATALOG_FILE).is_file()).then(|| kit.into())
 }
 
 fn name_of(root: &Path) -> String {
     root.canonicalize().as_deref().unwrap_or(root).display().to_string()
-}
-
-fn check_built_in(kit: &Kit) -> Result<(), Error> {
-    for (path, built_in) in BUILT_IN {
-        let present = fs::read(kit.root().join(path)).ok().and_then(|content| decode(&content).ok());
-        if present.is_some_and(|text| text != built_in) {
-            return Err(Error::Kit(format!(
-                "this program was built with another version of {path}\n\
-                 Run `cargo clean -p labgrading`, and try again. If you have set Cargo's\n\
-                 `build.build-dir`, end it with {{workspace-path-hash}}, so that kits do not\n\
-                 share it."
-            )));
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]

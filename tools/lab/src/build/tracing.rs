@@ -5,10 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
+use std::mem;
 use std::path::PathBuf;
 use std::process::Command;
 
 use labgrading::Lab;
+use labgrading::kit_files::CATALOG_FILE;
 
 use super::cargo::{Failed, Output, with_recovery};
 use crate::error::Error;
@@ -50,9 +52,15 @@ pub(super) fn build<'a>(
     let sources =
         hinted.iter().map(|lab| kit.source(Code::STUDENT, &lab.id)).collect::<Result<Vec<_>, _>>()?;
     let (mut traced, mut untraced) = (packages(kit, code, own.iter().copied()), Vec::new());
-    let Output { programs, warning } = loop {
+    let mut may_touch_catalog = true;
+    let Output { programs, warning, .. } = loop {
         let features = features(&traced);
         let failed = match with_recovery(kit, what, || command(&features), &traced, log.as_deref_mut()) {
+            // Cargo compares timestamps, and a restored file can have an old one.
+            Ok(Output { has_other_catalog: true, .. }) if mem::take(&mut may_touch_catalog) => {
+                super::touch(&kit.root().join(CATALOG_FILE))?;
+                continue;
+            }
             Ok(output) => break output,
             Err(failed) => failed,
         };

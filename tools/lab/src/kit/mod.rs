@@ -25,6 +25,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
+use labgrading::kit_files::kit_root;
 use labgrading::text::decode_lossily;
 use labgrading::{Catalog, Hints, Lab, Test, is_of_module, source_hash, sources_under};
 use laboutput::quoted;
@@ -159,8 +160,7 @@ impl Kit {
     pub fn find() -> Result<Kit, Error> {
         let here = std::env::current_dir()
             .map_err(|error| Error::Kit(format!("cannot determine the current folder: {error}")))?;
-        let root = here.ancestors().find(|folder| folder.join("tests/catalog.toml").is_file());
-        let Some(root) = root else {
+        let Some(root) = kit_root(&here) else {
             return Err(Error::Usage(format!("{} is not in the kit's folder", here.display())));
         };
         let target: Option<OsString> = std::env::var_os("CARGO_TARGET_DIR");

@@ -15,7 +15,7 @@ use super::{Catalog, Lab, Policy, Requirement, Scope, Stage, Test, lab_of, relea
 /// An error in the catalogue, and the line that contains it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CatalogError {
-    /// The 1-based line number.
+    /// The 1-based line number; 0 if the file cannot be read.
     pub(crate) line: usize,
     /// The text of the line, which usually defines one test.
     pub(crate) text: String,
@@ -24,6 +24,10 @@ pub struct CatalogError {
 }
 
 impl CatalogError {
+    pub(super) fn unreadable(message: String) -> CatalogError {
+        CatalogError { line: 0, text: String::new(), message }
+    }
+
     /// Creates an error located at a byte range in `file`.
     fn at(file: &str, place: Range<usize>, message: String) -> CatalogError {
         let before = file.get(..place.start).unwrap_or(file);
@@ -35,6 +39,9 @@ impl CatalogError {
 
 impl Display for CatalogError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.line == 0 {
+            return write!(f, "tests/catalog.toml: {}", self.message);
+        }
         write!(f, "tests/catalog.toml, line {}: {}: {}", self.line, self.message, self.text)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use labgrading::{CATALOG_TEXT, Catalog};
+use labgrading::Catalog;
 
 use super::cases::assert_refused;
 use super::corrections::{TESTS, course, files};
@@ -12,7 +12,8 @@ use super::samples::kit;
 use crate::class::verdicts::hidden_seeds::FIRST;
 
 fn start_at_lab_3(course: &mut Course) {
-    course.catalog = Catalog::read(&format!("first_lab = \"3\"\n{CATALOG_TEXT}")).unwrap();
+    let text = include_str!("../../../../../tests/catalog.toml");
+    course.catalog = Catalog::read(&format!("first_lab = \"3\"\n{text}")).unwrap();
 }
 
 /// The stages that Ada's result in `folder` has.
