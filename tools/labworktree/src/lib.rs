@@ -82,30 +82,34 @@ impl WorkTree {
     ///
     /// If the kit cannot be read, or if the user interrupts the wait.
     pub fn of(kit: &Kit, without: &[PathBuf]) -> Result<WorkTree, Error> {
-        WorkTree::open(kit, || read_kit(kit, without))
+        WorkTree::open(kit, &kit.target().join("lab"), Builds::Tests, || read_kit(kit, without))
     }
 
-    /// Like [`WorkTree::of`], for a student's own kit. It has only the files that a build may need, and follows links.
+    /// Like [`WorkTree::of`], for the quiz on a student's own kit. It has only the files that a build may need, and follows
+    /// links. It shares files with that kit's build, so it has a folder in which no submission is ever built.
     ///
     /// # Errors
     ///
     /// As for [`WorkTree::of`].
     pub fn of_sources(kit: &Kit) -> Result<WorkTree, Error> {
-        WorkTree::open(kit, || read_sources(kit))
+        WorkTree::open(kit, &kit.target().join("lab").join("quiz"), Builds::OwnScenarios, || {
+            read_sources(kit)
+        })
     }
 
     fn open(
         kit: &Kit,
+        folder: &Path,
+        builds: Builds,
         read: impl FnOnce() -> Result<BTreeMap<PathBuf, Vec<u8>>, Error>,
     ) -> Result<WorkTree, Error> {
-        let folder = kit.target().join("lab");
-        let lock = lock(&folder)?;
+        let lock = lock(folder)?;
         let tree = WorkTree {
             original: read()?,
-            copy: Kit::at(WorkTree::root(kit), folder.join("target")),
+            copy: Kit::at(folder.join("work"), folder.join("target")),
             _lock: lock,
         };
-        tree.seed_from(kit)?;
+        tree.seed_from(kit, builds)?;
         Ok(tree)
     }
 
@@ -130,10 +134,10 @@ impl WorkTree {
     }
 
     /// If nothing has been built in this tree yet, copies the libraries that `kit` has built, which saves minutes.
-    pub(crate) fn seed_from(&self, kit: &Kit) -> Result<(), Error> {
+    fn seed_from(&self, kit: &Kit, builds: Builds) -> Result<(), Error> {
         if !self.copy.target().exists() {
             self.lay_over(&Overlay::default())?;
-            seed(kit, &self.copy, Builds::Tests, |path| {
+            seed(kit, &self.copy, builds, |path| {
                 fs::read(kit.root().join(path)).ok().as_ref() == self.original.get(path)
             });
         }

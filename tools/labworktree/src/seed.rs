@@ -38,6 +38,8 @@ pub enum Builds {
     Tests,
     /// Also `cargo lab`.
     TestsAndTool,
+    /// The scenario runner, for the kit's owner. No other person's code runs there, so the libraries are hard links.
+    OwnScenarios,
 }
 
 /// Seeds the build folder of `copy`, unless it exists. The sources must be in place. The kit's own packages are left
@@ -50,10 +52,13 @@ pub fn seed(original: &Kit, copy: &Kit, builds: Builds, is_equivalent: impl Fn(&
     }
     let own = Vec::from_iter(LIBRARIES.into_iter().chain((builds == Builds::TestsAndTool).then_some(TOOL)));
     let _ = fs::read_to_string(copy.root().join("Cargo.lock")).and_then(|lock| {
-        let mut packages =
-            Packages::from_iter(dependencies(&lock, &own).into_iter().map(|name| (name, Changed::NEVER)));
+        let mut users: Vec<&str> = own.iter().map(|(name, _)| *name).collect();
+        users.extend((builds == Builds::OwnScenarios).then_some("labscenario"));
+        let mut packages: Packages =
+            dependencies(&lock, users).into_iter().map(|name| (name, Changed::NEVER)).collect();
         packages.extend(adopt_sources(original, copy, &own, is_equivalent)?);
-        copy_build(original.target(), copy.target(), |name| packages.get(name).copied())
+        let place = if builds == Builds::OwnScenarios { link_if_library } else { copy_with_time };
+        copy_build(original.target(), copy.target(), place, |name| packages.get(name).copied())
     });
 }
 
@@ -64,11 +69,16 @@ pub fn seed(original: &Kit, copy: &Kit, builds: Builds, is_equivalent: impl Fn(&
 ///
 /// If nothing has been built in `from`, or `to` already has files.
 pub fn seed_all(from: &Path, to: &Path) -> io::Result<()> {
-    copy_build(from, to, |_| Some(Changed::NEVER))
+    copy_build(from, to, copy_with_time, |_| Some(Changed::NEVER))
 }
 
 /// Creates the build folder `to`, completely or not at all. It gets the packages for which `select` returns a value.
-fn copy_build(from: &Path, to: &Path, select: impl Fn(&str) -> Option<Changed>) -> io::Result<()> {
+fn copy_build(
+    from: &Path,
+    to: &Path,
+    place: Place,
+    select: impl Fn(&str) -> Option<Changed>,
+) -> io::Result<()> {
     // Cargo runs in another folder.
     let to = &std::path::absolute(to)?;
     if to.exists() && fs::read_dir(to)?.next().is_some() {
@@ -83,7 +93,7 @@ fn copy_build(from: &Path, to: &Path, select: impl Fn(&str) -> Option<Changed>) 
     let scratch = new_folder_beside(to)?;
     let draft = scratch.join("target");
     let copied = create_with_cargo(&scratch, &draft)
-        .and_then(|()| copy_packages(&built, &draft.join("debug"), select))
+        .and_then(|()| copy_packages(&built, &draft.join("debug"), place, select))
         .and_then(|()| laboutput::rename(&draft, to));
     copied.and(fs::remove_dir_all(scratch))
 }
@@ -120,6 +130,9 @@ fn create_with_cargo(package: &Path, folder: &Path) -> io::Result<()> {
     fs::remove_dir_all(folder.join("debug"))
 }
 
+/// Makes a file appear at a second path.
+type Place = fn(&Path, &Path) -> io::Result<()>;
+
 type Packages = BTreeMap<String, Changed>;
 
 /// When the inputs of each kind of a package's units last changed. An older unit may hold code that has been removed since.
@@ -142,11 +155,12 @@ impl Changed {
     }
 }
 
-/// The packages from a registry on which `own` depend, according to a lock file.
-fn dependencies(lock: &str, own: &[(&str, &str)]) -> BTreeSet<String> {
+/// The packages from a registry on which `users` depend, according to a lock file.
+fn dependencies(lock: &str, users: Vec<&str>) -> BTreeSet<String> {
     let lock = lock.parse::<toml::Table>().unwrap_or_default();
     let packages = lock.get("package").and_then(toml::Value::as_array).map_or(&[][..], Vec::as_slice);
-    let (mut pending, mut seen) = (Vec::from_iter(own.iter().map(|(name, _)| *name)), BTreeSet::new());
+    let mut pending = users;
+    let mut seen = BTreeSet::new();
     let mut external = BTreeSet::new();
     while let Some(name) = pending.pop() {
         for package in
@@ -196,7 +210,12 @@ fn adopt_sources(
 }
 
 /// Copies the libraries and build scripts of the selected packages between the folders of two profiles.
-fn copy_packages(from: &Path, to: &Path, select: impl Fn(&str) -> Option<Changed>) -> io::Result<()> {
+fn copy_packages(
+    from: &Path,
+    to: &Path,
+    place: Place,
+    select: impl Fn(&str) -> Option<Changed>,
+) -> io::Result<()> {
     let copy_of = |path: &Path| to.join(path.strip_prefix(from).expect("it is in the folder"));
     for (package, places) in unit::list(from)? {
         let Some(changed) = select(&package) else { continue };
@@ -208,10 +227,19 @@ fn copy_packages(from: &Path, to: &Path, select: impl Fn(&str) -> Option<Changed
             fs::create_dir_all(copy_of(folder))?;
         }
         for file in &unit.files {
-            copy_with_time(file, &copy_of(file))?;
+            place(file, &copy_of(file))?;
         }
     }
     Ok(())
+}
+
+/// Cargo overwrites its records in place, so only a library can be shared. Some file systems have no hard links.
+fn link_if_library(from: &Path, to: &Path) -> io::Result<()> {
+    to.parent().map_or(Ok(()), fs::create_dir_all)?;
+    if unit::has_extension(from, &["rlib", "rmeta"]) && fs::hard_link(from, to).is_ok() {
+        return Ok(());
+    }
+    copy_with_time(from, to)
 }
 
 /// Copies a file, preserving the modification time that Cargo relies on.
@@ -327,6 +355,26 @@ mod tests {
         }
         fs::remove_file(original.target().join("debug/.cargo-lock")).unwrap();
         check_copy("without a lock, as on NFS");
+    }
+
+    #[test]
+    fn a_build_in_a_copy_with_links_leaves_the_original_as_it_was() {
+        let folder = tempfile::tempdir().unwrap();
+        let original = write_kit(folder.path().join("original"));
+        compiled(&original);
+        let copy = write_kit(folder.path().join("copy"));
+        fs::copy(original.root().join("Cargo.lock"), copy.root().join("Cargo.lock")).unwrap();
+        seed(&original, &copy, Builds::OwnScenarios, |_| true);
+        assert_eq!(compiled(&copy), BTreeSet::new());
+
+        let contents = || {
+            let files = labgrading::files_under(original.target()).unwrap();
+            files.into_iter().map(|file| (fs::read(&file).unwrap(), file)).collect::<BTreeSet<_>>()
+        };
+        let before = contents();
+        fs::write(copy.root().join("labrpc/src/lib.rs"), "pub struct Other;").unwrap();
+        assert_eq!(compiled(&copy), ["labrpc".to_owned()].into());
+        assert!(contents() == before);
     }
 
     /// On macOS and Windows, a file that a build script has copied looks that old.

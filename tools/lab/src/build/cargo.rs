@@ -210,7 +210,7 @@ pub(super) fn with_recovery(
 }
 
 /// Adds diagnostics to the `log`, or else prints them.
-fn show(text: &str, log: Option<&mut String>) {
+pub(super) fn show(text: &str, log: Option<&mut String>) {
     match log {
         Some(log) => log.push_str(text),
         // If standard error is closed, the exit code still reports the result.

@@ -23,6 +23,7 @@ use crate::terminal::{self, DULL, fitted, painted};
 const FEATURE: &str = "traced";
 
 /// The result of a build.
+#[derive(Default)]
 pub(super) struct Build {
     /// By name.
     pub(super) programs: BTreeMap<String, PathBuf>,
@@ -32,6 +33,20 @@ pub(super) struct Build {
     pub(super) untraced: Vec<String>,
     /// See [`Output::warning`].
     pub(super) warning: Option<String>,
+}
+
+impl Build {
+    /// Adds the build of a lower lab.
+    pub(super) fn add(&mut self, other: Build) {
+        self.programs.extend(other.programs);
+        self.in_use.extend(other.in_use);
+        for package in other.untraced {
+            if !self.untraced.contains(&package) {
+                self.untraced.push(package);
+            }
+        }
+        self.warning = self.warning.take().or(other.warning);
+    }
 }
 
 /// Runs the cargo command that `command` returns, for features that trace as many of the student's `labs` as possible.
