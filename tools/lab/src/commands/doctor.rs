@@ -4,6 +4,8 @@
 
 use std::process::Command;
 
+use labgrading::files_under;
+
 use crate::error::Error;
 use crate::kit::checksums::{self, Change};
 use crate::kit::identity::{IDENTITY, Identity};
@@ -16,8 +18,8 @@ use crate::{os, students};
 /// The oldest compiler version that can build the kit, as (major, minor).
 const OLDEST_RUST: (u32, u32) = (1, 89);
 
-/// The disk space needed to build everything, in bytes.
-const SPACE_NEEDED: u64 = 2 << 30;
+/// The disk space that the required stages take with every command. The book quotes this figure.
+const SPACE_NEEDED_MB: u64 = 2_000;
 
 /// A folder that exists only in the staff kit.
 const STAFF: &str = "staff/labstaff";
@@ -86,10 +88,20 @@ fn space(kit: &Kit) -> Diagnosis {
     let Some(free) = disk::free_space(kit.target()) else {
         return Diagnosis { is_ok: true, text: "free disk space: not checked on this platform".into() };
     };
-    let gib = free as f64 / f64::from(1 << 30);
+    // A build folder that cannot be read counts as empty.
+    let files = files_under(kit.target()).unwrap_or_default();
+    let built = files.iter().filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum();
+    judge_space(free, built)
+}
+
+/// What has been built need not be built again, but every build needs some room. Both sizes are in bytes.
+fn judge_space(free: u64, built: u64) -> Diagnosis {
+    const MB: u64 = 1_000_000;
+    let needed = (SPACE_NEEDED_MB * MB).saturating_sub(built).max(disk::ROOM_BYTES);
+    let advice = if free < needed { "; delete other files" } else { "" };
     Diagnosis {
-        is_ok: free >= SPACE_NEEDED,
-        text: format!("{gib:.1} GiB free on disk (the kit needs {} GiB)", SPACE_NEEDED >> 30),
+        is_ok: free >= needed,
+        text: format!("{} MB free on disk (the kit needs {} MB more{advice})", free / MB, needed / MB),
     }
 }
 
@@ -159,7 +171,16 @@ fn files(kit: &Kit) -> Result<Diagnosis, Error> {
 
 #[cfg(test)]
 mod tests {
-    use super::parse_version;
+    use super::{judge_space, parse_version};
+
+    #[test]
+    fn a_built_kit_needs_only_the_rest_of_its_space_and_room_for_a_build() {
+        let is_ok =
+            |free_mb: u64, built_mb: u64| judge_space(free_mb * 1_000_000, built_mb * 1_000_000).is_ok;
+        assert!(is_ok(2_000, 0) && !is_ok(1_999, 0));
+        assert!(is_ok(1_100, 900) && !is_ok(1_000, 900));
+        assert!(is_ok(300, 2_800) && !is_ok(200, 2_800));
+    }
 
     #[test]
     fn versions_of_every_channel_are_understood() {

@@ -54,9 +54,11 @@ pub fn write_first(file: &Path, content: impl AsRef<[u8]>) -> Result<(), Error> 
     .map_err(|error| Error::file("write", file, &error))
 }
 
+/// The free space that a build may need.
+pub(crate) const ROOM_BYTES: u64 = 256 << 20;
+
 /// True if less than a build may need can be written in `folder`. Only a write shows a quota.
 pub fn is_nearly_full(folder: &Path) -> bool {
-    const ROOM_BYTES: u64 = 256 << 20;
     let probe = folder.join(format!("{}.probe", super::nonce()));
     let written = fs::File::create_new(&probe)
         .and_then(|mut file| io::copy(&mut io::repeat(1).take(ROOM_BYTES), &mut file));

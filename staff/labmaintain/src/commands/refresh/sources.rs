@@ -18,12 +18,13 @@ use super::student::Student;
 const MODEL: &str = "../answers";
 
 /// The files that define the constants a chapter may refer to.
-const LIMITS: [&str; 5] = [
+const LIMITS: [&str; 6] = [
     "tests/harness/core/src/limits.rs",
     "labrpc/src/constants.rs",
     "tests/raft_2b/main.rs",
     "tests/raft_2d/main.rs",
     "tests/kv_3b/main.rs",
+    "tools/lab/src/commands/doctor.rs",
 ];
 
 /// The path of the reference solution within the kit.
