@@ -3,8 +3,8 @@
 //! That can run the student's `Debug`. If it panics, waits, prints or otherwise takes part in the run, the rerun is spoilt.
 //! Its type is then reported, so that the next rerun can leave it out.
 
-use std::cell::Cell;
-use std::collections::BTreeSet;
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write};
 use std::ops::Range;
 use std::panic::{self, AssertUnwindSafe};
@@ -23,6 +23,9 @@ const LENGTH_MAX: usize = 160;
 
 /// The same before padding is abbreviated. A request with a long key fits.
 const RAW_LENGTH_MAX: usize = 420;
+
+/// The number of texts whose short forms are remembered.
+const KNOWN_MAX: usize = 1_000;
 
 /// The text of a value whose type is left out.
 const UNFORMATTABLE: &str = "<its `Debug` failed>";
@@ -48,11 +51,18 @@ pub(super) struct ValueFormatter {
     inspection: Inspection,
     is_formatting: Cell<bool>,
     is_disturbed: Cell<bool>,
+    /// Recent texts, each with whether it was cut, and their short forms.
+    shortened: RefCell<BTreeMap<(String, bool), Arc<str>>>,
 }
 
 impl ValueFormatter {
     pub(super) fn new(inspection: Inspection) -> ValueFormatter {
-        ValueFormatter { inspection, is_formatting: Cell::new(false), is_disturbed: Cell::new(false) }
+        ValueFormatter {
+            inspection,
+            is_formatting: Cell::new(false),
+            is_disturbed: Cell::new(false),
+            shortened: RefCell::default(),
+        }
     }
 
     /// Call this when something happens in the run. Returns true if a value's `Debug` has caused it.
@@ -96,12 +106,25 @@ impl ValueFormatter {
             return None;
         }
         *self.inspection.suspect.lock() = None;
-        Some(match (result, text.length > RAW_LENGTH_MAX) {
+        let is_cut = text.length > RAW_LENGTH_MAX;
+        if !is_cut && result != Some(Ok(())) {
+            return Some(UNFORMATTABLE.into());
+        }
+        Some(self.shortened(text.text, is_cut))
+    }
+
+    /// A loop passes the same values again and again, and shortening one takes longer than formatting it.
+    fn shortened(&self, text: String, is_cut: bool) -> Arc<str> {
+        let mut known = self.shortened.borrow_mut();
+        if known.len() == KNOWN_MAX {
+            known.clear();
+        }
+        let short = known.entry((text, is_cut)).or_insert_with_key(|(text, _)| match is_cut {
             // The length of a repetition that was cut short is unknown.
-            (_, true) => abridged(&text.text, LENGTH_MAX).into(),
-            (Some(Ok(())), false) => abridged(&abbreviated(&text.text), LENGTH_MAX).into(),
-            _ => UNFORMATTABLE.into(),
-        })
+            true => abridged(text, LENGTH_MAX).into(),
+            false => abridged(&abbreviated(text), LENGTH_MAX).into(),
+        });
+        short.clone()
     }
 }
 
