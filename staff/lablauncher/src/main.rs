@@ -10,7 +10,7 @@ use clap::{ArgMatches, Args, CommandFactory, FromArgMatches};
 use lab::build::on_demand;
 use lab::commands::{self, Arguments};
 use lab::kit::Kit;
-use lab::{Error, os, students};
+use lab::{Error, os};
 use lablauncher::WhichCode;
 
 fn main() -> ExitCode {
@@ -27,7 +27,7 @@ fn main() -> ExitCode {
 
 fn run(matches: &ArgMatches) -> Result<u8, Error> {
     commands::watch_for_interrupts()?;
-    let catalog = students::catalog()?;
+    let catalog = commands::catalog()?;
     match matches.subcommand() {
         None => lablauncher::status(catalog),
         Some(("test", test)) => lablauncher::test(catalog, &parsed(test), &parsed(test)),

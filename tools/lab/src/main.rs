@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use lab::{Error, commands, students};
+use lab::{Error, commands};
 
 fn main() -> ExitCode {
     commands::exit_code(run())
@@ -14,5 +14,5 @@ fn run() -> Result<u8, Error> {
     }
     let arguments = commands::read_command_line()?;
     commands::watch_for_interrupts()?;
-    commands::dispatch(students::catalog()?, arguments.command.as_ref())
+    commands::dispatch(commands::catalog()?, arguments.command.as_ref())
 }

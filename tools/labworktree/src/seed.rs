@@ -284,7 +284,10 @@ mod tests {
 
     /// A kit in miniature: one library includes its README, and another the output of its build script.
     const KIT: [(&str, &str); 7] = [
-        ("Cargo.toml", "workspace = { members = ['labrpc', 'tools/labgrading'], resolver = '3' }"),
+        (
+            "Cargo.toml",
+            "workspace = { members = ['labrpc', 'tools/labgrading'], resolver = '3' }\nprofile.dev.incremental = false",
+        ),
         ("labrpc/Cargo.toml", "package = { name = 'labrpc', edition = '2024' }"),
         ("labrpc/README.md", "The simulator."),
         ("labrpc/src/lib.rs", "#![doc = include_str!(\"../README.md\")]"),

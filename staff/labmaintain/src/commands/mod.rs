@@ -8,10 +8,10 @@ mod sweep;
 mod tests;
 
 use clap::{ArgMatches, Args, Command, FromArgMatches};
+use lab::Error;
 use lab::commands::{watch_for_interrupts, with_grouped_help};
 use lab::exit::{FAILED, PASSED};
 use lab::kit::Kit;
-use lab::{Error, students};
 use labstaff::commands::{self as staff, Invocation, STAFF_GROUPS};
 
 use self::bugs::BugsArguments;
@@ -42,7 +42,7 @@ fn command() -> Command {
 }
 
 fn dispatch(matches: &ArgMatches) -> Result<u8, Error> {
-    let catalog = students::catalog()?;
+    let catalog = lab::commands::catalog()?;
     let has_passed = match matches.subcommand() {
         Some(("bugs", own)) => bugs::run(catalog, &Kit::find()?, &parsed(own))?,
         Some(("coverage", own)) => coverage::run(catalog, &Kit::find()?, &parsed(own))?,

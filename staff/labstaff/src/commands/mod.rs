@@ -13,7 +13,7 @@ use lab::build::on_demand;
 use lab::commands::{self, with_grouped_help};
 use lab::exit::{FAILED, PASSED};
 use lab::kit::Kit;
-use lab::{Error, os, students};
+use lab::{Error, os};
 use labgrading::Catalog;
 
 pub use self::args::{Invocation, definition};
@@ -53,7 +53,7 @@ fn run_labmaintain() -> Result<u8, Error> {
 
 /// Runs a command that needs no bug or variant.
 pub fn dispatch(asked: &Invocation) -> Result<u8, Error> {
-    let catalog = students::catalog()?;
+    let catalog = commands::catalog()?;
     match &asked.0 {
         Request::Students(command) => commands::dispatch(catalog, Some(command)),
         Request::Status => lablauncher::status(catalog),

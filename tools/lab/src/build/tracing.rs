@@ -15,6 +15,7 @@ use labgrading::kit_files::CATALOG_FILE;
 use super::cargo::{Failed, Output, with_recovery};
 use crate::error::Error;
 use crate::kit::{Code, Kit};
+use crate::os::disk;
 use crate::run::binaries::why_untraced;
 use crate::run::compile_error::{self, FailedBuild};
 use crate::terminal::{self, DULL, fitted, painted};
@@ -73,7 +74,7 @@ pub(super) fn build<'a>(
         let failed = match with_recovery(kit, what, || command(&features), &traced, log.as_deref_mut()) {
             // Cargo compares timestamps, and a restored file can have an old one.
             Ok(Output { has_other_catalog: true, .. }) if mem::take(&mut may_touch_catalog) => {
-                super::touch(&kit.root().join(CATALOG_FILE))?;
+                disk::touch(&kit.root().join(CATALOG_FILE))?;
                 continue;
             }
             Ok(output) => break output,

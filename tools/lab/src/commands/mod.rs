@@ -66,6 +66,16 @@ pub fn exit_code(result: Result<u8, Error>) -> ExitCode {
     ExitCode::from(code)
 }
 
+/// The catalogue, for a command that needs a kit.
+///
+/// # Errors
+///
+/// If the current folder is not inside a kit, or if its catalogue is invalid.
+pub fn catalog() -> Result<&'static Catalog, Error> {
+    Kit::find()?;
+    Ok(crate::students::catalog()?)
+}
+
 /// Installs a Ctrl-C handler that kills the test processes and compilers. The command then reports the interruption.
 ///
 /// # Errors
