@@ -166,14 +166,15 @@ fn keep_times(from: &Path, to: &Path) {
     }
 }
 
-/// Builds the catalogue's crate in a copy of the kit, and returns true if there was nothing new to build.
+/// Checks the crate whose build script reads the catalogue in a copy of the kit, and returns true if nothing was new.
 fn is_fresh(kit: &Path) -> bool {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.current_dir(kit).args([
-        "build",
+        "check",
         "--offline",
         "--package",
-        "labgrading",
+        "harness",
+        "--no-default-features",
         "--message-format",
         "json",
     ]);
@@ -181,7 +182,7 @@ fn is_fresh(kit: &Path) -> bool {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let is_library = |line: &&str| {
         line.contains("\"reason\":\"compiler-artifact\"")
-            && line.contains("\"kind\":[\"lib\"],\"crate_types\":[\"lib\"],\"name\":\"labgrading\"")
+            && line.contains("\"kind\":[\"lib\"],\"crate_types\":[\"lib\"],\"name\":\"harness\"")
     };
     let text = printed(&output);
     let artifact = text.lines().find(is_library).expect("the crate was built").to_owned();

@@ -105,7 +105,8 @@ fn a_lab_and_a_stage_are_added_by_their_files_and_their_entries() {
     assert_eq!(exit, 0, "{said}{trouble}");
     assert!(said.contains("3B ") && !said.contains("9A ") && !said.contains("2X "), "{said}");
     let (_, said, _) = cargo_lab(kit, &[]);
-    assert!(said.lines().any(|line| line.starts_with("Optional: ") && line.contains(" 9A ")), "{said}");
+    let optional = said.split("\n\n").find_map(|paragraph| paragraph.split_once("\nOptional "));
+    assert!(optional.is_some_and(|(_, stages)| stages.contains(" 9A a toy")), "{said}");
 
     // An instructor makes the stage required.
     fs::write(&catalog, catalogue(&stage.replace("further = true\n", ""))).expect("it can be written");
