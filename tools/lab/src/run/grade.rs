@@ -173,9 +173,18 @@ impl Grades {
         }
     }
 
-    /// The tests whose process ended without a verdict.
-    pub fn died(&self) -> Vec<Test> {
-        self.0.iter().filter(|grade| grade.run.has_died).map(|grade| grade.test.clone()).collect()
+    /// The tests whose process ended without a verdict, each with the seed that was running.
+    ///
+    /// A process that died after its last seed comes with all of its seeds.
+    pub fn died(&self) -> Vec<(Test, SeedRange)> {
+        let mut died = Vec::new();
+        for grade in self.0.iter().filter(|grade| grade.run.has_died) {
+            let fatal = grade.run.fatal_seed.map(|seed| SeedRange { first: seed, last: seed });
+            if let Some(seeds) = fatal.or(grade.last_seeds()) {
+                died.push((grade.test.clone(), seeds));
+            }
+        }
+        died
     }
 
     /// The grade of `test`, if it is a failure with a report.

@@ -35,6 +35,9 @@ const HIDDEN_BY_SANDBOX: &str = "Nothing was graded. The kit does build outside 
     `config`, and no file that they include or name. Move the settings that the build needs into that file, or set CARGO_HOME to \
     another folder. To run submissions without protection, pass `--without bubblewrap,kernel` to `cargo lab grade`.";
 
+/// The tests whose process ended without a verdict, also when it ran alone, each with the seed that was running.
+type Deaths = Vec<(Test, SeedRange)>;
+
 /// The outcome of building a submission and running some of its tests.
 enum Ran {
     /// The tests ran.
@@ -45,8 +48,7 @@ enum Ran {
         source: String,
         /// A kit file that changed during the run.
         changed: Option<PathBuf>,
-        /// The tests whose process ended without a verdict, also when it ran alone.
-        died: Vec<Test>,
+        died: Deaths,
     },
     /// The tests could not be built, because of an error in the code or one of the stated limits.
     Refused(Refused),
@@ -222,7 +224,8 @@ impl<'a> Grader<'a> {
         as_far_as_built(self.tests.clone(), |tests| self.controlled_attempt(&overlay, tests, credit))
     }
 
-    /// Like [`Grader::attempt`]. A build or a test that has died counts only if the reference then succeeds at the same.
+    /// Like [`Grader::attempt`]. A build or a test that has died counts only if the reference then succeeds at the same,
+    /// and a test only if it dies again after that.
     fn controlled_attempt(
         &self,
         submission: &Overlay,
@@ -235,7 +238,7 @@ impl<'a> Grader<'a> {
         }
         // A disk can have room again by the time of the control.
         if !matches!(ran, Ran::Failed { is_machine: true, .. }) {
-            match self.run_control(tests, &ran) {
+            match self.run_control(tests, &ran).and_then(|()| self.repeat_deaths(submission, tests, &ran)) {
                 Ok(()) => return Ok(ran),
                 Err(interrupted @ Error::Interrupted(_)) => return Err(interrupted),
                 Err(_) => {}
@@ -244,11 +247,51 @@ impl<'a> Grader<'a> {
         // An earlier submission may have filled the disk, or damaged what was built. So may this one.
         self.tree.discard_what_was_built()?;
         let ran = self.attempt(submission, tests, credit)?;
-        if ran.is_doubtful() {
-            self.tree.discard_what_was_built()?;
-            self.run_control(tests, &ran).map_err(without_control)?;
+        if !ran.is_doubtful() {
+            return Ok(ran);
         }
-        Ok(ran)
+        self.tree.discard_what_was_built()?;
+        self.run_control(tests, &ran).map_err(without_control)?;
+        match self.repeat_deaths(submission, tests, &ran) {
+            Ok(()) => Ok(ran),
+            Err(interrupted @ Error::Interrupted(_)) => Err(interrupted),
+            // The machine has just graded the reference, so the rest of the class can still be graded.
+            Err(error) => Ok(Ran::KitTrouble(error.to_string())),
+        }
+    }
+
+    /// Runs the submission again on each seed during which its process has died in `ran`.
+    ///
+    /// The machine's fault may have ended just before the control. Runs are deterministic, so a seed that now reaches
+    /// a verdict proves that the death was not the submission's.
+    ///
+    /// # Errors
+    ///
+    /// If a seed reaches a verdict, or cannot be run.
+    fn repeat_deaths(&self, submission: &Overlay, tests: &[&Test], ran: &Ran) -> Result<(), Error> {
+        let Ran::Graded { died, .. } = ran else {
+            return Ok(());
+        };
+        self.tree.lay_over(submission)?;
+        let binaries = self.build(self.work_tree().1, tests, &mut String::new())?;
+        let seal = self.tree.seal()?;
+        let repeat = || {
+            for (test, seeds) in died {
+                if runner::failure_of(test, &binaries, *seeds)?.is_none_or(|grade| grade.has_verdict()) {
+                    return Err(Error::Machine(format!(
+                        "the process of {} ended without a verdict, but not when its seed ran again.\n\
+                         The machine may be short of memory. Repeat the command.",
+                        test.id
+                    )));
+                }
+            }
+            Ok(())
+        };
+        let repeated = repeat();
+        if self.tree.seal()?.first_change_since(&seal).is_some() {
+            self.tree.discard_what_was_built()?;
+        }
+        repeated
     }
 
     /// Builds the reference for `tests`, and runs it on those whose process has died in `ran`.
@@ -271,7 +314,7 @@ impl<'a> Grader<'a> {
             };
         };
         let binaries = binaries.verdicts_only();
-        for test in died {
+        for (test, _) in died {
             for seeds in self.seeds(test) {
                 if runner::failure_of(test, &binaries, seeds)?.is_some_and(|grade| !grade.has_verdict()) {
                     return Err(Error::Machine(format!(
@@ -435,7 +478,7 @@ impl<'a> Grader<'a> {
         tests: &[&Test],
         binaries: &Binaries,
         credit: Credit,
-    ) -> Result<(Grades, Shares, Vec<Test>), Error> {
+    ) -> Result<(Grades, Shares, Deaths), Error> {
         let counts_seeds = credit == Credit::ShareOfSeeds;
         let mut shares = Shares::new();
         let mut grades = runner::all(tests, binaries, |test| self.seeds(test)[0], |_| {})?;

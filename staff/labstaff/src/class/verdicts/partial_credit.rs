@@ -33,7 +33,7 @@ pub(super) fn count_seeds(
     grades: &Grades,
     binaries: &Binaries,
     shares: &mut Shares,
-) -> Result<Vec<Test>, Error> {
+) -> Result<Vec<(Test, SeedRange)>, Error> {
     let mut round = grades.clone();
     let mut died = Vec::new();
     loop {
