@@ -159,6 +159,15 @@ impl Grade {
     }
 }
 
+/// A test whose process ended without a verdict, also when it ran alone.
+#[derive(Debug)]
+pub struct Death {
+    /// The test.
+    pub test: Test,
+    /// The seed that was running, or all seeds if the process died after the last one.
+    pub seeds: SeedRange,
+}
+
 /// The grades of several tests, in the catalogue's order.
 #[derive(Clone, Debug)]
 pub struct Grades(pub Vec<Grade>);
@@ -173,15 +182,13 @@ impl Grades {
         }
     }
 
-    /// The tests whose process ended without a verdict, each with the seed that was running.
-    ///
-    /// A process that died after its last seed comes with all of its seeds.
-    pub fn died(&self) -> Vec<(Test, SeedRange)> {
+    /// The tests whose process ended without a verdict.
+    pub fn died(&self) -> Vec<Death> {
         let mut died = Vec::new();
         for grade in self.0.iter().filter(|grade| grade.run.has_died) {
             let fatal = grade.run.fatal_seed.map(|seed| SeedRange { first: seed, last: seed });
             if let Some(seeds) = fatal.or(grade.last_seeds()) {
-                died.push((grade.test.clone(), seeds));
+                died.push(Death { test: grade.test.clone(), seeds });
             }
         }
         died

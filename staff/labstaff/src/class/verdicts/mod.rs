@@ -1,6 +1,6 @@
 //! Builds and runs submissions.
 //!
-//! `grader.rs` does that in one of `sandboxes.rs`, and `control.rs` runs the reference on the tests that they fail. The result is in
+//! `grader/` does that in one of `sandboxes.rs`, and `control.rs` runs the reference on the tests that they fail. The result is in
 //! `unscored.rs`.
 
 pub(crate) mod build_doubt;

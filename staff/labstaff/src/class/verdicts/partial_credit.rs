@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use lab::Error;
 use lab::build::Binaries;
-use lab::run::grade::Grades;
+use lab::run::grade::{Death, Grades};
 use lab::run::runner;
 use labgrading::{Class, SeedRange, Test};
 use serde::{Deserialize, Serialize};
@@ -33,7 +33,7 @@ pub(super) fn count_seeds(
     grades: &Grades,
     binaries: &Binaries,
     shares: &mut Shares,
-) -> Result<Vec<(Test, SeedRange)>, Error> {
+) -> Result<Vec<Death>, Error> {
     let mut round = grades.clone();
     let mut died = Vec::new();
     loop {

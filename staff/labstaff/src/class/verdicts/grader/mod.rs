@@ -1,14 +1,15 @@
 //! Builds and runs submissions, one at a time.
 
+mod machine_faults;
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use lab::build::{self, Binaries};
 use lab::kit::{Code, Kit};
-use lab::os::disk;
 use lab::os::sandbox::Sandbox;
-use lab::run::grade::Grades;
+use lab::run::grade::{Death, Grades};
 use lab::run::runner;
 use lab::students::labs;
 use lab::terminal::interrupt;
@@ -35,9 +36,6 @@ const HIDDEN_BY_SANDBOX: &str = "Nothing was graded. The kit does build outside 
     `config`, and no file that they include or name. Move the settings that the build needs into that file, or set CARGO_HOME to \
     another folder. To run submissions without protection, pass `--without bubblewrap,kernel` to `cargo lab grade`.";
 
-/// The tests whose process ended without a verdict, also when it ran alone, each with the seed that was running.
-type Deaths = Vec<(Test, SeedRange)>;
-
 /// The outcome of building a submission and running some of its tests.
 enum Ran {
     /// The tests ran.
@@ -48,7 +46,7 @@ enum Ran {
         source: String,
         /// A kit file that changed during the run.
         changed: Option<PathBuf>,
-        died: Deaths,
+        died: Vec<Death>,
     },
     /// The tests could not be built, because of an error in the code or one of the stated limits.
     Refused(Refused),
@@ -60,17 +58,6 @@ enum Ran {
     },
     /// The kit could not run the tests that were built.
     KitTrouble(String),
-}
-
-impl Ran {
-    /// True if the machine may have caused a failure.
-    fn is_doubtful(&self) -> bool {
-        match self {
-            Ran::Graded { died, .. } => !died.is_empty(),
-            Ran::Refused(_) | Ran::KitTrouble(_) => false,
-            Ran::Failed { .. } => true,
-        }
-    }
 }
 
 /// Grades submissions one at a time.
@@ -224,109 +211,6 @@ impl<'a> Grader<'a> {
         as_far_as_built(self.tests.clone(), |tests| self.controlled_attempt(&overlay, tests, credit))
     }
 
-    /// Like [`Grader::attempt`]. A build or a test that has died counts only if the reference then succeeds at the same,
-    /// and a test only if it dies again after that.
-    fn controlled_attempt(
-        &self,
-        submission: &Overlay,
-        tests: &[&Test],
-        credit: Credit,
-    ) -> Result<Ran, Error> {
-        let ran = self.attempt(submission, tests, credit)?;
-        if !ran.is_doubtful() {
-            return Ok(ran);
-        }
-        // A disk can have room again by the time of the control.
-        if !matches!(ran, Ran::Failed { is_machine: true, .. }) {
-            match self.run_control(tests, &ran).and_then(|()| self.repeat_deaths(submission, tests, &ran)) {
-                Ok(()) => return Ok(ran),
-                Err(interrupted @ Error::Interrupted(_)) => return Err(interrupted),
-                Err(_) => {}
-            }
-        }
-        // An earlier submission may have filled the disk, or damaged what was built. So may this one.
-        self.tree.discard_what_was_built()?;
-        let ran = self.attempt(submission, tests, credit)?;
-        if !ran.is_doubtful() {
-            return Ok(ran);
-        }
-        self.tree.discard_what_was_built()?;
-        self.run_control(tests, &ran).map_err(without_control)?;
-        match self.repeat_deaths(submission, tests, &ran) {
-            Ok(()) => Ok(ran),
-            Err(interrupted @ Error::Interrupted(_)) => Err(interrupted),
-            // The machine has just graded the reference, so the rest of the class can still be graded.
-            Err(error) => Ok(Ran::KitTrouble(error.to_string())),
-        }
-    }
-
-    /// Runs the submission again on each seed during which its process has died in `ran`.
-    ///
-    /// The machine's fault may have ended just before the control. Runs are deterministic, so a seed that now reaches
-    /// a verdict proves that the death was not the submission's.
-    ///
-    /// # Errors
-    ///
-    /// If a seed reaches a verdict, or cannot be run.
-    fn repeat_deaths(&self, submission: &Overlay, tests: &[&Test], ran: &Ran) -> Result<(), Error> {
-        let Ran::Graded { died, .. } = ran else {
-            return Ok(());
-        };
-        self.tree.lay_over(submission)?;
-        let binaries = self.build(self.work_tree().1, tests, &mut String::new())?;
-        let seal = self.tree.seal()?;
-        let repeat = || {
-            for (test, seeds) in died {
-                if runner::failure_of(test, &binaries, *seeds)?.is_none_or(|grade| grade.has_verdict()) {
-                    return Err(Error::Machine(format!(
-                        "the process of {} ended without a verdict, but not when its seed ran again.\n\
-                         The machine may be short of memory. Repeat the command.",
-                        test.id
-                    )));
-                }
-            }
-            Ok(())
-        };
-        let repeated = repeat();
-        if self.tree.seal()?.first_change_since(&seal).is_some() {
-            self.tree.discard_what_was_built()?;
-        }
-        repeated
-    }
-
-    /// Builds the reference for `tests`, and runs it on those whose process has died in `ran`.
-    fn run_control(&self, tests: &[&Test], ran: &Ran) -> Result<(), Error> {
-        let kit = self.work_tree().1;
-        let build = |overlay: &Overlay| {
-            self.tree.lay_over(overlay)?;
-            self.build(kit, tests, &mut String::new())
-        };
-        let binaries = match build(&self.reference) {
-            // A course may have broken its reference.
-            Err(Error::DoesNotCompile { .. }) => build(&Overlay::default())?,
-            built => built?,
-        };
-        let Ran::Graded { died, .. } = ran else {
-            // A submission that is only a little larger than the reference may not fit.
-            return match disk::is_nearly_full(kit.target()) {
-                true => Err(Error::Machine(format!("the disk of {} is nearly full", kit.target().display()))),
-                false => Ok(()),
-            };
-        };
-        let binaries = binaries.verdicts_only();
-        for (test, _) in died {
-            for seeds in self.seeds(test) {
-                if runner::failure_of(test, &binaries, seeds)?.is_some_and(|grade| !grade.has_verdict()) {
-                    return Err(Error::Machine(format!(
-                        "the process of {} ended without a verdict",
-                        test.id
-                    )));
-                }
-            }
-        }
-        Ok(())
-    }
-
     /// Everything that determines whether the kit must be rebuilt.
     fn what_is_built(&self, sandbox: &Sandbox) -> String {
         let compiler =
@@ -461,15 +345,22 @@ impl<'a> Grader<'a> {
 
     /// Runs `tests` on a submission that has been built.
     fn run(&self, tests: &[&Test], binaries: &Binaries, credit: Credit) -> Result<Ran, Error> {
+        let (results, changed) = self.sealed(|| self.run_tests(tests, binaries, credit))?;
+        let (grades, shares, died) = results;
+        // The last lab's hash also covers the labs below it.
+        let source = tests.last().map(|test| binaries.source(test).to_owned()).unwrap_or_default();
+        Ok(Ran::Graded { grades, shares, source, changed, died })
+    }
+
+    /// Calls `run`, which runs a submission. If that changes a kit file, also returns its path, and discards the build.
+    fn sealed<T>(&self, run: impl FnOnce() -> Result<T, Error>) -> Result<(T, Option<PathBuf>), Error> {
         let seal = self.tree.seal()?;
-        let (grades, shares, died) = self.run_tests(tests, binaries, credit)?;
+        let result = run()?;
         let changed = self.tree.seal()?.first_change_since(&seal).map(Path::to_owned);
         if changed.is_some() {
             self.tree.discard_what_was_built()?;
         }
-        // The last lab's hash also covers the labs below it.
-        let source = tests.last().map(|test| binaries.source(test).to_owned()).unwrap_or_default();
-        Ok(Ran::Graded { grades, shares, source, changed, died })
+        Ok((result, changed))
     }
 
     /// Runs the tests on the catalogue's seeds and on hidden seeds. Also returns those whose process died.
@@ -478,7 +369,7 @@ impl<'a> Grader<'a> {
         tests: &[&Test],
         binaries: &Binaries,
         credit: Credit,
-    ) -> Result<(Grades, Shares, Deaths), Error> {
+    ) -> Result<(Grades, Shares, Vec<Death>), Error> {
         let counts_seeds = credit == Credit::ShareOfSeeds;
         let mut shares = Shares::new();
         let mut grades = runner::all(tests, binaries, |test| self.seeds(test)[0], |_| {})?;
@@ -534,19 +425,6 @@ fn as_far_as_built(
         }
         not_built = Some(NotBuilt { lab: last.into(), errors: refused.errors });
     }
-}
-
-/// The error for a control that has failed with `error`.
-fn without_control(error: Error) -> Error {
-    let cause = match error {
-        Error::Interrupted(_) => return error,
-        Error::CompilerEnded { text, .. } => text,
-        other => other.to_string(),
-    };
-    Error::Machine(folded(&format!(
-        "this machine cannot grade the reference either, so the submission got no score. Free some disk space or \
-         memory, and repeat the command.\nThe cause: {cause}"
-    )))
 }
 
 /// The error for a kit that does not compile even without a submission.
