@@ -1,19 +1,20 @@
 //! Drafts. A file's new content is written beside it under a hidden name, and then renamed into place.
 
 use std::collections::BTreeSet;
-use std::fs::{self, File, Permissions};
+use std::fs::{self, File};
 use std::hash::BuildHasher;
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use crate::rename::rename;
+use crate::sync::sync_if_possible;
 
 /// A draft of this age was left by a process that was killed.
 const ABANDONED_AFTER: Duration = Duration::from_secs(60);
 
-/// Who may read a file that did not exist before. A file that is replaced keeps its mode.
+/// Who may read a file that did not exist before. A file that is replaced keeps its mode and its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
     /// Whoever the umask allows.
@@ -39,17 +40,16 @@ impl Draft {
     /// Writes a draft of `file`, and returns it with its open handle.
     pub(crate) fn write(file: &Path, content: &[u8], access: Access) -> io::Result<(Draft, File)> {
         let draft = Draft::name_for(file);
-        let old = fs::metadata(file).ok().filter(|old| old.is_file()).map(|old| old.permissions());
-        let mut new = create(&draft.0, old, access)?;
+        let mut new = create(&draft.0, file, access)?;
         remove_abandoned(folder_of(&draft.0), &new);
         new.write_all(content)?;
         Ok((draft, new))
     }
 
-    /// Like [`Draft::write`], but returns only once the content is on the disk.
+    /// Like [`Draft::write`], but returns only once the content is on the disk, if the drive can sync.
     pub(crate) fn write_durably(file: &Path, content: &[u8], access: Access) -> io::Result<Draft> {
         let (draft, handle) = Draft::write(file, content, access)?;
-        handle.sync_all()?;
+        sync_if_possible(&handle)?;
         Ok(draft)
     }
 
@@ -95,18 +95,6 @@ pub fn write_atomically(
     publish(draft.path())
 }
 
-/// Returns once the names in `folder` are on the disk. Windows has no such call, and NTFS journals renames in order.
-pub(crate) fn sync_folder(folder: &Path) -> io::Result<()> {
-    if cfg!(windows) {
-        return Ok(());
-    }
-    match File::open(folder)?.sync_all() {
-        // fsync(2): not every file system can sync a folder.
-        Err(error) if matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => Ok(()),
-        synced => synced,
-    }
-}
-
 pub(crate) fn folder_of(file: &Path) -> &Path {
     or_current(file.parent().unwrap_or(file))
 }
@@ -115,24 +103,52 @@ fn or_current(folder: &Path) -> &Path {
     if folder.as_os_str().is_empty() { Path::new(".") } else { folder }
 }
 
+/// Creates the `draft` of `file`, with the group and the mode of that file if it exists.
 #[cfg(unix)]
-fn create(path: &Path, old: Option<Permissions>, access: Access) -> io::Result<File> {
-    use std::os::unix::fs::OpenOptionsExt;
+fn create(draft: &Path, file: &Path, access: Access) -> io::Result<File> {
+    use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 
-    // Nobody else can open the draft before it has the old file's mode.
+    let old = fs::metadata(file).ok().filter(|old| old.is_file());
+    // Nobody else can open the draft before it has the old file's group and mode.
     let mode = if old.is_some() || access == Access::Private { 0o600 } else { 0o666 };
-    let file = File::options().write(true).create_new(true).mode(mode).open(path)?;
-    if let Some(old) = old {
-        // Not every file system has modes.
-        let _ = file.set_permissions(old);
+    let new = File::options().write(true).create_new(true).mode(mode).open(draft)?;
+    let Some(old) = old else { return Ok(new) };
+    // Only a member may choose a group, and some file systems ignore the call. So the draft's group is read back.
+    let _ = fchown(&new, None, Some(old.gid()));
+    let mode = if new.metadata()?.gid() == old.gid() { old.mode() } else { without_group(old.mode()) };
+    if mode != old.mode() {
+        note_lost_group(file, old.gid());
     }
-    Ok(file)
+    // Not every file system has modes.
+    let _ = new.set_permissions(PermissionsExt::from_mode(mode));
+    Ok(new)
 }
 
 /// On Windows, a file has the permissions of its folder.
 #[cfg(not(unix))]
-fn create(path: &Path, _: Option<Permissions>, _: Access) -> io::Result<File> {
-    File::create_new(path)
+fn create(draft: &Path, _: &Path, _: Access) -> io::Result<File> {
+    File::create_new(draft)
+}
+
+/// The mode for a file that gets another group. The old group's members then count as others, and must gain nothing.
+#[cfg(unix)]
+fn without_group(mode: u32) -> u32 {
+    let denied_to_group = !(mode >> 3) & 0o007;
+    mode & !(0o2070 | denied_to_group)
+}
+
+/// Says so once for each group, because one command may replace a whole class's results.
+#[cfg(unix)]
+fn note_lost_group(file: &Path, group: u32) {
+    static NOTED: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
+    if NOTED.lock().unwrap_or_else(PoisonError::into_inner).insert(group) {
+        eprintln!(
+            "note: you cannot give a file to group {group}, so that group loses its rights to the\n\
+             files that this command replaces. Share them again with chgrp and chmod.\n\
+             The first is {}",
+            file.display()
+        );
+    }
 }
 
 /// A draft's name ends with a checksum, which proves that the kit chose it.
@@ -176,5 +192,14 @@ mod tests {
         write_atomically(&folder.path().join("new"), b"", |_| Ok(())).unwrap();
         assert_eq!(files.each_ref().map(|file| file.exists()), [false, true, true]);
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 2);
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn nobody_gains_a_right_when_a_file_gets_another_group() {
+        assert_eq!(
+            [0o660, 0o664, 0o2775, 0o600, 0o606].map(without_group),
+            [0o600, 0o604, 0o705, 0o600, 0o600]
+        );
     }
 }

@@ -4,10 +4,11 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Component, Path, PathBuf};
 
-use crate::draft::{Access, Draft, folder_of, sync_folder, write_atomically};
+use crate::draft::{Access, Draft, folder_of, write_atomically};
 use crate::error::Error;
 use crate::rename::rename;
 use crate::signature::Kind;
+use crate::sync::sync_folder;
 
 /// No output is larger than this many bytes, so a larger file is backed up without being read.
 const SIZE_MAX: u64 = 256 << 20;
@@ -18,7 +19,8 @@ const SIZE_MAX: u64 = 256 << 20;
 ///
 /// # Errors
 ///
-/// If the file cannot be written or backed up. It is then unchanged.
+/// If the file cannot be written or backed up. It is then unchanged. Also if the sync of its folder fails, which
+/// happens after the change. A drive that cannot sync at all, or a folder that cannot be opened, is no error.
 pub fn write(file: &Path, kind: Kind, content: &[u8]) -> Result<(), Error> {
     write_signed(file, kind, content, |old| kind.verify(old).is_some())
 }
@@ -72,12 +74,12 @@ pub(crate) fn replace_durably(
     let attempt = || {
         let draft = Draft::write_durably(file, content, access)?;
         make_way(file, is_ours)?;
-        for folder in draft.publish(file)? {
-            sync_folder(&folder)?;
-        }
-        Ok(())
+        draft.publish(file)
     };
-    attempt().map_err(Error::cannot("write", file))
+    for folder in attempt().map_err(Error::cannot("write", file))? {
+        sync_folder(&folder).map_err(Error::cannot("sync the folder of", file))?;
+    }
+    Ok(())
 }
 
 fn make_way(file: &Path, is_ours: impl FnOnce(&[u8]) -> bool) -> io::Result<()> {
@@ -140,24 +142,6 @@ pub fn resolved(path: &Path) -> io::Result<PathBuf> {
         }
     }
     Ok(real)
-}
-
-#[cfg(all(test, unix))]
-mod tests {
-    use std::os::unix::fs::PermissionsExt;
-
-    use super::*;
-
-    #[test]
-    fn a_replaced_file_keeps_its_mode() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("run.svg");
-        write(&file, Kind::Diagram, b"old").unwrap();
-        fs::set_permissions(&file, PermissionsExt::from_mode(0o600)).unwrap();
-        write(&file, Kind::Diagram, b"new").unwrap();
-        assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
-        assert!(fs::read(file).unwrap().starts_with(b"new"));
-    }
 }
 
 /// A name such as `search-1.scenario` that overwrites no other scenario, since those serve as regression tests.

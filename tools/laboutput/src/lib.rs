@@ -13,6 +13,7 @@ mod folder;
 mod paths;
 mod rename;
 mod signature;
+mod sync;
 mod transaction;
 
 pub use self::draft::{Access, write_atomically};
@@ -22,4 +23,5 @@ pub use self::folder::{Folder, LIST, export_list, import_list};
 pub use self::paths::{quoted, quoted_word, shown};
 pub use self::rename::rename;
 pub use self::signature::Kind;
+pub use self::sync::{cannot_sync, sync};
 pub use self::transaction::{Change, change_files};

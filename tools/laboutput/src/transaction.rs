@@ -7,9 +7,10 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::draft::{Access, Draft, folder_of, sync_folder};
+use crate::draft::{Access, Draft, folder_of};
 use crate::error::Error;
 use crate::rename::rename;
+use crate::sync::sync_folder;
 
 /// A change to one file.
 #[derive(Clone, Debug)]

@@ -138,3 +138,41 @@ fn the_target_of_a_link_is_kept() {
     Folder::new(at.path()).write("link", "newer").unwrap();
     assert_eq!(texts(at.path()), ["link=newer", "link.bak=new", "mine=new", "mine.bak=work"]);
 }
+
+/// `staff/ci/files` has the case of a group that the writer may not choose.
+#[cfg(unix)]
+#[test]
+fn a_replaced_file_keeps_its_mode_and_its_group() {
+    use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
+
+    use laboutput::{Access, Change, change_files};
+    use rustix::process::getgroups;
+
+    let at = tempfile::tempdir().unwrap();
+    let file = at.path().join("shared");
+    fs::write(&file, "").unwrap();
+    let usual = file.metadata().unwrap().gid();
+    // Root may choose any group. A user who has only one checks the mode alone.
+    let mut groups = getgroups().unwrap().into_iter().map(|group| group.as_raw()).chain([usual + 1]);
+    let group =
+        groups.find(|&group| group != usual && chown(&file, None, Some(group)).is_ok()).unwrap_or(usual);
+    fs::set_permissions(&file, PermissionsExt::from_mode(0o660)).unwrap();
+    let assert_kept = |text: &str| {
+        let found = file.metadata().unwrap();
+        assert_eq!((found.mode() & 0o7777, found.gid()), (0o660, group), "{text}");
+        assert!(fs::read_to_string(&file).unwrap().starts_with(text));
+    };
+
+    write(&file, Kind::Diagram, b"named").unwrap();
+    assert_kept("named");
+    Folder::new(at.path()).write("shared", "listed").unwrap();
+    assert_kept("listed");
+    let change =
+        |file: &Path| Change { file: file.into(), content: Some(b"changed"), access: Access::Private };
+    fs::create_dir(at.path().join("folder")).unwrap();
+    let error = change_files(at.path(), &[change(&file), change(&at.path().join("folder"))]).unwrap_err();
+    assert!(error.is_rolled_back());
+    assert_kept("listed");
+    change_files(at.path(), &[change(&file)]).unwrap();
+    assert_kept("changed");
+}
