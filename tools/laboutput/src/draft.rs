@@ -144,8 +144,8 @@ fn note_lost_group(file: &Path, group: u32) {
     if NOTED.lock().unwrap_or_else(PoisonError::into_inner).insert(group) {
         eprintln!(
             "note: you cannot give a file to group {group}, so that group loses its rights to the\n\
-             files that this command replaces. Share them again with chgrp and chmod.\n\
-             The first is {}",
+             files that this command replaces. To share them again, join the group, and use\n\
+             chgrp and chmod. The first of them is\n  {}",
             file.display()
         );
     }
