@@ -14,12 +14,12 @@ use labraft::{Header, Index, Term};
 use labrpc::codec::decode;
 use labrpc::{ClockStop, DiskWrite, Sizes, Storage};
 use parking_lot::{Condvar, Mutex};
-use redb::backends::FileBackend;
 
 use super::incremental::IncrementalStore;
 use super::snapshot_policy::log_bytes;
 use super::store_error::StoreError;
 use super::store_file::StoreFile;
+use super::synced_file::SyncedFile;
 use super::witness::Witness;
 use crate::error::{Error, stop};
 
@@ -173,7 +173,7 @@ impl Storage for ToBatch {
 
 /// A store whose errors are fatal to the server.
 pub(super) struct OnDisk {
-    pub(super) store: IncrementalStore<FileBackend>,
+    pub(super) store: IncrementalStore<SyncedFile>,
     pub(super) witness: Arc<Witness>,
     pub(super) file: StoreFile,
 }

@@ -3,7 +3,7 @@
 //! `store.rs` keeps the server's persistent state in a file, and `records.rs` lays out the log in it.
 //! `commit_marker.rs` distinguishes corruption from a torn write. Next to that file, `server.json` identifies the
 //! server that owns it (`owner.rs`). `incremental.rs` writes large snapshots incrementally, and `group_commit.rs` makes many
-//! writes durable with one sync.
+//! writes durable with one sync, which `synced_file.rs` makes.
 //!
 //! `witness.rs` detects a store that was deleted or rolled back. A refused start changes nothing on disk
 //! (`staged_file.rs`), and `refusal.rs` explains it. `store_file.rs` detects a deletion while the server runs.
@@ -21,6 +21,7 @@ mod staged_file;
 mod store;
 mod store_error;
 mod store_file;
+mod synced_file;
 mod witness;
 
 use std::fs::{self, DirEntry, File};
@@ -33,16 +34,16 @@ use std::time::{Duration, Instant};
 
 use labraft::{Index, Term};
 use labrpc::{Content, Disk};
-use redb::backends::FileBackend;
 
 use crate::error::Error;
 use crate::membership::IDS;
-use crate::os::files::create_folder;
+use crate::os::files::{create_folder, sync_path};
 
 use self::commit_marker::MarkedFile;
 use self::group_commit::{Batch, LARGE_BYTES, OnDisk, ToBatch};
 use self::progress::History;
 use self::refusal::{belongs_to_another, no_owner, unusable};
+use self::synced_file::SyncedFile;
 use self::witness::{Witness, is_behind};
 
 pub(crate) use self::owner::{OWNER, Owner, owner, write_owner};
@@ -114,6 +115,8 @@ pub(crate) fn open(
     } else {
         (StoreFile::in_folder(folder), inspect(folder, owner, evidence)?)
     };
+    // An earlier start may have created the store, and then failed to sync its name.
+    sync_path(folder).map_err(|error| Error::file("use", folder, &error))?;
     let history = store.begin_incarnation().and_then(|()| store.history());
     let history = history.map_err(|error| unusable(&path, &error))?;
     let servers = owner.servers.max(IDS);
@@ -126,7 +129,7 @@ pub(crate) fn open(
 }
 
 /// Creates the store of a server that has never run.
-fn create(folder: &Path, owner: &Owner, evidence: &Evidence) -> Result<Store<FileBackend>, Error> {
+fn create(folder: &Path, owner: &Owner, evidence: &Evidence) -> Result<Store<SyncedFile>, Error> {
     let path = folder.join(STORE);
     if let Some(witness) = evidence.against(owner.server, &History::default(), 0)? {
         let how = format!("is missing or empty, but the server has run before, according to\n{witness}");
@@ -145,11 +148,7 @@ fn create(folder: &Path, owner: &Owner, evidence: &Evidence) -> Result<Store<Fil
 }
 
 /// Opens and verifies an existing store, without changing it.
-fn inspect(
-    folder: &Path,
-    owner: &Owner,
-    evidence: &Evidence,
-) -> Result<(Store<FileBackend>, Content), Error> {
+fn inspect(folder: &Path, owner: &Owner, evidence: &Evidence) -> Result<(Store<SyncedFile>, Content), Error> {
     let path = folder.join(STORE);
     let refuse = |error: StoreError| unusable(&path, &error);
     let file = path.try_exists().unwrap_or(true).then(|| claim(&path, false)).transpose()?;
@@ -173,12 +172,12 @@ fn inspect(
 }
 
 /// Opens a file for exclusive use.
-fn claim(path: &Path, may_create: bool) -> Result<FileBackend, Error> {
+fn claim(path: &Path, may_create: bool) -> Result<SyncedFile, Error> {
     let end = Instant::now() + RELEASE_TIME;
     loop {
         let file = File::options().read(true).write(true).create(may_create).truncate(false).open(path);
         let file = file.map_err(|error| Error::file("open", path, &error))?;
-        match FileBackend::new(file).map_err(StoreError::of_lock) {
+        match SyncedFile::lock(file) {
             Err(StoreError::InUse) if Instant::now() < end => thread::sleep(LOOK_INTERVAL),
             claimed => return claimed.map_err(|error| unusable(path, &error)),
         }
@@ -189,7 +188,7 @@ fn claim(path: &Path, may_create: bool) -> Result<FileBackend, Error> {
 pub(crate) fn is_blank(folder: &Path) -> bool {
     let has_no_writes = || match File::open(folder.join(STORE)) {
         Ok(file) => {
-            FileBackend::new(file).is_ok_and(|file| MarkedFile::new(file).is_blank().unwrap_or(false))
+            SyncedFile::lock(file).is_ok_and(|file| MarkedFile::new(file).is_blank().unwrap_or(false))
         }
         Err(error) => matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory),
     };

@@ -1,5 +1,6 @@
 //! The messages for a folder that a server cannot start from. Their advice never deletes data.
 
+use std::io::ErrorKind;
 use std::path::Path;
 
 use super::owner::Owner;
@@ -32,6 +33,10 @@ pub(super) fn unusable(path: &Path, error: &StoreError) -> Error {
                 "A server that has lost its votes or its log must not rejoin.\n{}",
                 keep_down("Keep", replace(None))
             )
+        }
+        // The error of a drive that cannot sync has its own advice.
+        StoreError::Io(cause) if cause.kind() == ErrorKind::Unsupported => {
+            return Error::file("use", path, cause);
         }
         StoreError::Io(_) => "The disk may be full.".into(),
     };

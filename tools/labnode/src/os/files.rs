@@ -1,8 +1,8 @@
 //! The default folders, and atomic, durable file operations.
 
-use std::fs::{self, File};
+use std::fs::{self, DirBuilder, File};
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 /// A folder for disposable output. `cargo lab` sets `LAB_FOLDER` to a folder inside the kit's target folder.
@@ -21,11 +21,11 @@ pub(crate) fn write_whole(path: &Path, content: &[u8]) -> io::Result<()> {
     draft.push(".raftlab-draft");
     let write = || {
         fs::write(&draft, content)?;
-        File::open(&draft)?.sync_all()?;
+        sync_path(draft.as_ref())?;
         fs::rename(&draft, path)
     };
     write().inspect_err(|_| _ = fs::remove_file(&draft))?;
-    sync_folder(parent(path))
+    sync_path(parent(path))
 }
 
 /// Creates a folder and its parents. Returns once they are durable.
@@ -37,7 +37,9 @@ pub(crate) fn create_folder(folder: &Path) -> io::Result<()> {
     create_folder(parent)?;
     match fs::create_dir(folder) {
         Err(error) if error.kind() != ErrorKind::AlreadyExists || !folder.is_dir() => Err(error),
-        _ => sync_folder(parent),
+        Err(_) => sync_path(parent),
+        // The next attempt would take a folder that is left here for a durable one.
+        Ok(()) => sync_path(parent).inspect_err(|_| _ = fs::remove_dir(folder)),
     }
 }
 
@@ -51,9 +53,9 @@ pub(crate) fn is_at(file: &File, path: &Path) -> bool {
 pub(crate) fn move_folder(from: &Path, to: &Path) -> io::Result<()> {
     match fs::rename(from, to) {
         Err(error) if error.kind() == ErrorKind::CrossesDevices => move_by_copying(from, to)?,
-        renamed => renamed.and_then(|()| sync_folder(parent(to)))?,
+        renamed => renamed.and_then(|()| sync_path(parent(to)))?,
     }
-    sync_folder(parent(from))
+    sync_path(parent(from))
 }
 
 fn move_by_copying(from: &Path, to: &Path) -> io::Result<()> {
@@ -62,24 +64,24 @@ fn move_by_copying(from: &Path, to: &Path) -> io::Result<()> {
     _ = fs::remove_dir_all(&draft);
     copy_folder(from, &draft).inspect_err(|_| _ = fs::remove_dir_all(&draft))?;
     fs::rename(&draft, to)?;
-    sync_folder(parent(to))?;
+    sync_path(parent(to))?;
     fs::rename(from, &obsolete)?;
     fs::remove_dir_all(obsolete)
 }
 
-/// Copies a folder to a new path. Returns once its contents are durable.
+/// Copies a folder to a new, private one. Returns once its contents are durable.
 fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir(to)?;
+    // The copies keep their modes, but may get another group.
+    DirBuilder::new().mode(0o700).create(to)?;
     for entry in fs::read_dir(from)? {
         let name = entry?.file_name();
         let (from, to) = (from.join(&name), to.join(&name));
         match from.is_dir() {
             true => copy_folder(&from, &to)?,
-            false => fs::copy(&from, &to).and_then(|_| File::open(&to)?.sync_all())?,
+            false => fs::copy(&from, &to).and_then(|_| sync_path(&to))?,
         }
     }
-    fs::set_permissions(to, fs::metadata(from)?.permissions())?;
-    sync_folder(to)
+    sync_path(to)
 }
 
 /// The folder that contains `path`.
@@ -87,11 +89,22 @@ pub(crate) fn parent(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
-/// Makes a folder's entries durable.
-fn sync_folder(folder: &Path) -> io::Result<()> {
-    match File::open(folder)?.sync_all() {
-        // Some file systems cannot sync folders.
-        Err(error) if matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => Ok(()),
+/// Makes a file's content durable, or a folder's entries.
+pub(crate) fn sync_path(path: &Path) -> io::Result<()> {
+    sync(&File::open(path)?, File::sync_all)
+}
+
+/// Like [`laboutput::sync`]. If the drive cannot sync, the error is [`ErrorKind::Unsupported`], and says what to do.
+pub(crate) fn sync(file: &File, call: impl FnOnce(&File) -> io::Result<()>) -> io::Result<()> {
+    match laboutput::sync(file, call) {
+        Err(error) if laboutput::cannot_sync(&error) => Err(io::Error::new(
+            ErrorKind::Unsupported,
+            format!(
+                "its drive cannot sync: {error}\n\
+                 A power failure could lose acknowledged writes there. Name a folder on a local\n\
+                 disk with --data, and move any data of this cluster to it."
+            ),
+        )),
         synced => synced,
     }
 }
@@ -115,7 +128,20 @@ mod tests {
         move_by_copying(&from, &to)?;
         assert_eq!(fs::read(to.join("0/store"))?, b"data");
         assert_eq!([fs::read_dir(&to)?.count(), fs::read_dir(folder.path())?.count()], [1, 1]);
+        assert_eq!(to.metadata()?.mode() & 0o077, 0);
         Ok(())
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn a_drive_that_cannot_sync_is_an_error_with_advice() {
+        for path in ["/proc/version", "/proc"] {
+            let error = sync_path(Path::new(path)).expect_err("this file system has no sync");
+            assert!(
+                error.kind() == ErrorKind::Unsupported && error.to_string().contains("--data"),
+                "{error}"
+            );
+        }
     }
 
     #[test]
