@@ -299,7 +299,7 @@ pub(super) fn late_refusals(test: Graded) {
         script.sleep(Duration::from_millis(50));
         script.start_as_leader(&command("a"));
         script.wait_applied(2);
-        script.sleep(Duration::from_secs(1));
+        script.wait(Duration::from_secs(1));
         let log = logs.lock()[0].terms.clone();
         script.expect(
             rule::LEADER_BACKS_UP,
@@ -341,7 +341,7 @@ pub(super) fn refused_by_later_term(test: Graded) {
         let later = term + 7;
         script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
         script.answer_appends(move |_, _| AppendEntriesReply { term: later, success: false, conflict: None });
-        script.sleep(Duration::from_secs(1));
+        script.wait(Duration::from_secs(1));
         let (now, is_leader) = script.get_state();
         script.expect(
             rule::LEADER_STEPS_DOWN_AT_ONCE,

@@ -98,6 +98,7 @@ impl ServiceScript {
         interval: Duration,
         send: impl Fn() -> Sent<Result<T, WrongLeader>>,
     ) -> (Sent<Result<T, WrongLeader>>, T) {
+        let began = self.raft.now();
         let deadline = self.raft.deadline(OPERATION_WITHIN);
         let mut refusals = 0;
         loop {
@@ -110,6 +111,7 @@ impl ServiceScript {
             }
             if deadline.has_passed() {
                 let call = &sent.call;
+                self.raft.note_wait(began);
                 self.raft.fail(
                     rule::LEADER_ANSWERS,
                     format_args!("S0, which was elected and can reach its peers, executes {call}"),

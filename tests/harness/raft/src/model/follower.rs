@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use std::rc::Rc;
 
 use harness_core::limits::{AGREED_POLL, ANSWER_WITHIN, APPLIED_WITHIN, SCRIPT_POLL};
-use harness_core::{Scope, names, node_of, rule};
+use harness_core::{Scope, Violation, names, node_of, rule};
 use labraft::{EntryId, InstallSnapshotArgs, ServerId};
 use labrpc::{Peer, thread};
 
@@ -180,17 +180,19 @@ impl Model {
 
     pub(super) fn catch_up(&mut self) {
         self.await_replies();
+        let began = self.world().now();
         let (deadline, mut index) = (self.deadline(APPLIED_WITHIN), None);
         while index.is_none_or(|index| self.services.applied(S0) < index) {
             if let Some(index) = index.filter(|_| deadline.has_passed()) {
                 let (applied, limit) = (self.services.applied(S0), APPLIED_WITHIN.as_secs());
-                self.context.fail(
+                let violation = Violation::new(
                     rule::FOLLOWER_COMMITS,
                     format_args!("S0 applies entry {index} within {limit} s"),
                     format_args!(
                         "S0 applied entries up to {applied}, but its leader has committed entry {index}"
                     ),
                 );
+                self.time_out(began, violation);
             }
             if index.is_none() || self.peers.lock().leader.is_none() {
                 let leader = self.leader();
@@ -210,15 +212,17 @@ impl Model {
         let mut latest = None;
         for (request, reply) in std::mem::take(&mut self.requests.pending) {
             let (peer, kind, term) = (sender(&request), request.kind(), request.term());
+            let began = self.world().now();
             self.deadline(ANSWER_WITHIN).wait_until(SCRIPT_POLL, || reply.borrow().is_some());
             let Some(reply) = reply.take() else {
                 // If S0 is deadlocked, this call's report names the lock.
-                self.or_fail(self.server.get_state(self.world()));
-                self.context.fail(
+                self.awaited(|| self.server.get_state(self.world()));
+                let violation = Violation::new(
                     rule::REQUEST_ANSWERED,
                     format_args!("S0 replies within {} s", ANSWER_WITHIN.as_secs()),
                     format_args!("S0 did not reply to S{peer}'s {kind} of term {term}"),
                 );
+                self.time_out(began, violation);
             };
             self.peers.lock().observe_term(peer, reply.term());
             latest = Some(reply);

@@ -38,7 +38,10 @@ impl Model {
             self.world().add_rule(LinkRule { links, kinds, leg: Some(Leg::Reply), effect: Effect::Hold });
         self.links[S0].push(rule);
         let term = self.peers.lock().term();
-        self.deadline(SILENCE_MAX).wait_until(POLL_INTERVAL, || self.peers.lock().term() > term);
+        let began = self.world().now();
+        if !self.deadline(SILENCE_MAX).wait_until(POLL_INTERVAL, || self.peers.lock().term() > term) {
+            self.check_can_stand(began);
+        }
     }
 
     pub(super) fn release_votes(&mut self) {

@@ -20,7 +20,7 @@ use crate::script::command;
 impl Model {
     /// S0's term, if it is leader and no peer has a higher one.
     pub(super) fn leads(&self) -> Option<Term> {
-        let (term, is_leader) = self.or_fail(self.server.get_state(self.world()))?;
+        let (term, is_leader) = self.awaited(|| self.server.get_state(self.world()))?;
         self.monitor.state(incarnation(self.world()), None, term, is_leader);
         let peers = self.peers.lock();
         let (peers_term, winner) = (peers.term(), peers.leader);
@@ -53,12 +53,14 @@ impl Model {
         self.elect(PEERS[0]);
         self.follow();
         let limit = 2 * SILENCE_MAX;
+        let began = self.world().now();
         if !self.wins_within(limit) {
-            self.context.fail(
+            let violation = Violation::new(
                 rule::LEADER_ELECTED,
                 "S0, whose log is up to date, starts an election and wins it",
                 format_args!("S0 is not leader after {} s without a request from any peer", limit.as_secs()),
             );
+            self.time_out(began, violation);
         }
     }
 
@@ -86,7 +88,7 @@ impl Model {
     }
 
     fn start(&mut self, command: Command) -> Option<EntryId> {
-        let entry = self.or_fail(self.server.start_command(self.world(), command.clone()))?;
+        let entry = self.awaited(|| self.server.start_command(self.world(), command.clone()))?;
         self.monitor.started(incarnation(self.world()), None, entry, &command);
         self.watcher.own_log.set(self.watcher.own_log.get().max((entry.term, entry)));
         self.note_entry(entry);
@@ -151,6 +153,7 @@ impl Model {
         self.lead();
         self.describe("no more commands arrive");
         let term = self.watcher.own_log.get().0;
+        let began = self.world().now();
         let verdict =
             self.check_stored().and_then(|()| self.check_applied()).and_then(|()| self.check_quiet());
         // The faults may have made S0 step down just after they ended.
@@ -158,6 +161,7 @@ impl Model {
             && self.leads() == Some(term)
         {
             let at = self.world().now();
+            let violation = self.watcher.own_requests.after_wait(began, violation);
             if self.context.tolerates(violation.rule) {
                 self.check_commands_arrive();
             }
@@ -168,6 +172,7 @@ impl Model {
     fn check_commands_arrive(&mut self) {
         self.describe("commands arrive again, but no snapshots are taken");
         let (services, peers) = (self.services.clone(), self.peers.clone());
+        let began = self.world().now();
         let deadline = self.deadline(IDLE_CATCH_UP_WITHIN);
         let submit = || {
             let command = self.fresh_command();
@@ -176,7 +181,9 @@ impl Model {
         let lacking = |entry| PEERS.into_iter().find(|&peer| !peers.lock().all[peer].log.holds(entry));
         let verdict =
             services.without_snapshots(|| idle::check_commands_arrive(S0, &deadline, submit, lacking));
-        self.or_fail(verdict);
+        if let Err(violation) = verdict {
+            self.time_out(began, violation);
+        }
     }
 
     /// Every peer comes to store S0's log.

@@ -30,10 +30,10 @@ use labraft::{
     ServerId, Term,
 };
 use labrpc::{
-    Effect, Event, Handlers, Kinds, Leg, LinkRule, LinkRuleId, Links, Observer, Purpose, Request, What,
-    World, thread,
+    Effect, Event, Handlers, Kinds, Leg, LinkRule, LinkRuleId, Links, Observer, Purpose, What, World, thread,
 };
 use parking_lot::Mutex;
+use raft_adapter::RaftHandle;
 
 use self::follower::Requests;
 pub use self::peers::MODEL_SERVERS;
@@ -43,7 +43,8 @@ pub use self::races::{run_membership_races, run_read_races};
 use crate::cluster::stub_service::{self, Services};
 use crate::entry_id::{NO_ENTRY, last_log_entry};
 use crate::monitor::Monitor;
-use crate::script::{S0, not_judged};
+use crate::own_requests::{OwnRequests, not_judged};
+use crate::script::S0;
 use crate::server::{Messages, Server};
 
 /// The delay of the peers' requests. It is fixed, so that removing a step does not reorder the others.
@@ -111,6 +112,7 @@ impl Model {
             own_log: Cell::default(),
             stall: Cell::default(),
             disks: RefCell::default(),
+            own_requests: OwnRequests::default(),
         });
         monitor.observe_before(watcher.clone());
         PEERS.into_iter().for_each(|peer| start_peer(world, peer, &peers));
@@ -192,11 +194,11 @@ impl Model {
 
     fn boot(&self) {
         let (world, services, monitor) = (self.world().clone(), self.services.clone(), self.monitor.clone());
-        let started = self.server.start(self.world(), move |raft, messages, _| {
+        let serve = move |raft: &RaftHandle, messages, _| {
             stub_service::start(&world, &services, &monitor, incarnation(&world), raft, messages);
             Handlers::new()
-        });
-        if self.or_fail(started) == Messages::Custom {
+        };
+        if self.awaited(|| self.server.start(self.world(), serve)) == Messages::Custom {
             self.context.end_run(not_judged("uses its own messages"));
         }
     }
@@ -225,8 +227,23 @@ impl Model {
         }
     }
 
-    fn or_fail<T>(&self, result: Result<T, Violation>) -> T {
-        result.unwrap_or_else(|violation| self.context.end_run(violation))
+    /// Waits for S0, and fails the run if it does not act.
+    fn awaited<T>(&self, wait: impl FnOnce() -> Result<T, Violation>) -> T {
+        let began = self.world().now();
+        wait().unwrap_or_else(|violation| self.time_out(began, violation))
+    }
+
+    /// Ends the run, because the test has waited in vain since `began`.
+    fn time_out(&self, began: Duration, violation: Violation) -> ! {
+        self.context.end_run(self.watcher.own_requests.after_wait(began, violation))
+    }
+
+    /// Ends the run without a verdict if S0 may need a reply from its peers to start the election that a race has awaited
+    /// since `began`. The race would otherwise pass without having taken place.
+    fn check_can_stand(&self, began: Duration) {
+        if let Some(excuse) = self.watcher.own_requests.excuse(began) {
+            self.context.end_run(excuse);
+        }
     }
 }
 
@@ -240,11 +257,13 @@ struct Watcher {
     stall: Cell<Option<u32>>,
     /// The peers' states, as far as the monitor has seen them.
     disks: RefCell<[PersistentState; MODEL_SERVERS]>,
+    own_requests: OwnRequests,
 }
 
 impl Observer for Watcher {
     fn observe(&self, event: &Event<'_>) {
         let Some(monitor) = self.monitor.upgrade() else { return };
+        self.own_requests.observe(event);
         match event.what {
             What::Sent(message) => {
                 let saves = std::mem::take(&mut self.peers.lock().saves);
@@ -253,12 +272,6 @@ impl Observer for Watcher {
                     disk.current_term = term;
                     disk.log.splice(kept.., entries);
                     monitor.model_saved(peer, disk, kept);
-                }
-                let kind = message.kind;
-                if ![AppendEntriesArgs::KIND, RequestVoteArgs::KIND, InstallSnapshotArgs::KIND]
-                    .contains(&kind)
-                {
-                    monitor.context().end_run(not_judged(&format!("also sends {kind} requests")));
                 }
                 let body = message.body.filter(|_| message.from.node == node_of(S0));
                 if let Some(args) = body.and_then(|body| body.as_any().downcast_ref::<RequestVoteArgs>()) {

@@ -108,7 +108,13 @@ impl Model {
         let is_suspended = match episode.end {
             End::After(limit) => preemptions.await_suspension(limit, || false),
             End::Election => {
-                preemptions.await_suspension(SILENCE_MAX, || self.watcher.own_log.get().0 > term)
+                let began = self.world().now();
+                let has_stood = || self.watcher.own_log.get().0 > term;
+                let is_suspended = preemptions.await_suspension(SILENCE_MAX, has_stood);
+                if !is_suspended && !has_stood() {
+                    self.check_can_stand(began);
+                }
+                is_suspended
             }
         };
         if is_suspended {

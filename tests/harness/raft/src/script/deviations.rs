@@ -26,17 +26,15 @@ impl Script {
 
     /// Returns the violation to report, which is `violation` unless S0's design explains the failure.
     pub(super) fn explained(&self, violation: Violation) -> Violation {
-        let own = self.message_log.own_request().filter(|_| violation.rule.is_about_timeout());
-        match own {
-            // S0 may be waiting for a reply to that request.
-            Some(kind) => not_judged(&format!("also sends {kind} requests")),
-            None => {
-                // `ignores_candidates` takes time, and changes S0's term. The note is about now, not about an earlier violation.
-                let note = self.expected_term.note().filter(|_| violation.at.is_zero());
-                let at = if violation.at.is_zero() { self.now() } else { violation.at };
-                self.ignores_candidates().unwrap_or_else(|| with_note(Violation { at, ..violation }, note))
-            }
+        if violation.rule.is_about_timeout()
+            && let Some(excuse) = self.waiting_since.get().and_then(|began| self.own_requests.excuse(began))
+        {
+            return excuse;
         }
+        // `ignores_candidates` takes time, and changes S0's term. The note is about now, not about an earlier violation.
+        let note = self.expected_term.note().filter(|_| violation.at.is_zero());
+        let at = if violation.at.is_zero() { self.now() } else { violation.at };
+        self.ignores_candidates().unwrap_or_else(|| with_note(Violation { at, ..violation }, note))
     }
 
     /// Records whether S0's reply shows that it ignored a vote request, although its membership is fixed.
@@ -69,15 +67,6 @@ impl Script {
             )
         })
     }
-}
-
-/// Reports that this test cannot check S0, because S0 does not use the paper's RPCs.
-pub(crate) fn not_judged(why: &str) -> Violation {
-    Violation::new(
-        rule::PAPERS_MESSAGES,
-        "the server uses the paper's messages",
-        format_args!("not checked: this server {why}, which scripted peers do not understand"),
-    )
 }
 
 /// Appends `note` to what the report says has happened, on its own line.

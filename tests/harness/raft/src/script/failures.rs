@@ -128,6 +128,8 @@ impl Script {
     /// Names the last matching event for the report, and returns its time. If the trace has none, that is zero, which
     /// stands for the end of the run.
     fn reject(&self, rule: Rule, matches: impl Fn(&Event) -> bool) -> Duration {
+        // The failure is something that S0 has done, even if a wait has just run out.
+        self.waiting_since.set(None);
         self.context.reject_event(rule, &matches);
         self.context
             .trace()

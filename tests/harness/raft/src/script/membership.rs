@@ -10,16 +10,14 @@ use super::{S0, Script};
 impl Script {
     /// The result of S0's `configuration`.
     pub fn configuration(&self) -> Configuration {
-        let used =
-            self.server.configuration(self.world()).unwrap_or_else(|violation| self.end_run(violation));
+        let used = self.awaited(|| self.server.configuration(self.world()));
         used.expect("scripts query S0 only while it is up")
     }
 
     /// Calls S0's `change_configuration`.
     pub fn change_configuration(&self, new: Configuration) -> Result<EntryId, ChangeError> {
-        self.server
-            .change_configuration(self.world(), new)
-            .unwrap_or_else(|violation| self.end_run(violation))
+        self.waiting_since.set(None);
+        self.awaited(|| self.server.change_configuration(self.world(), new))
     }
 
     /// Makes the report on a violation of `rule` show only the events of S0 and of a `learner` that it must catch up.

@@ -36,8 +36,6 @@ struct State {
     led: Option<Led>,
     /// The last request from a leader that S0 replied to.
     followed: Option<Followed>,
-    /// The kind of a non-standard request that S0 has sent, if any.
-    own_request: Option<&'static str>,
     /// The granted votes that S0 has received.
     votes: Vec<(Term, ServerId)>,
     /// The highest term in any reply that S0 has received.
@@ -97,11 +95,6 @@ impl MessageLog {
         let State { led, followed, .. } = &*self.facts.borrow();
         led.as_ref().is_some_and(|led| led.term > term)
             && followed.as_ref().is_none_or(|followed| followed.request.term() <= term)
-    }
-
-    /// The kind of a non-standard request that S0 has sent, if any.
-    pub(crate) fn own_request(&self) -> Option<&'static str> {
-        self.facts.borrow().own_request
     }
 
     /// The granted votes that S0 has received, each with its term.
@@ -224,11 +217,7 @@ impl MessageLog {
         let Some(body) = message.body else { return };
         match message.leg {
             Leg::Request => {
-                let request = RaftRequest::of(body);
-                if from_s0 && request.is_none() {
-                    facts.own_request = Some(message.kind);
-                }
-                let Some(request) = request.filter(RaftRequest::is_leaders) else { return };
+                let Some(request) = RaftRequest::of(body).filter(RaftRequest::is_leaders) else { return };
                 if from_s0 {
                     facts.leads(&request);
                 }

@@ -15,8 +15,10 @@ impl Script {
     /// Waits for a read to complete and returns its index, or `None` if the read must go through the log. Fails the
     /// run if `read_index` does not return.
     pub fn wait_read(&self, read: &Read) -> Option<Index> {
-        let index = self.server.wait_read(self.world(), read);
-        index.unwrap_or_else(|stuck| self.end_run(Violation { rule: rule::READ_LETS_GO, ..stuck }))
+        self.awaited(|| {
+            let index = self.server.wait_read(self.world(), read);
+            index.map_err(|stuck| Violation { rule: rule::READ_LETS_GO, ..stuck })
+        })
     }
 
     /// Calls S0's `read_index` and returns the index, or `None` if the read must go through the log.

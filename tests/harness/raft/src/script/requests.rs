@@ -93,6 +93,7 @@ impl Script {
     /// Sends `args` from `peer` to S0. Returns `None` if there is no reply, for example because S0 crashes while
     /// handling the request.
     pub fn try_ask<R: labrpc::Request>(&self, peer: ServerId, args: R) -> Option<R::Reply> {
+        self.waiting_since.set(None);
         let call = move || Peer::simulated(node_of(S0)).call(&args);
         self.world().on_timing(node_of(peer), "test", CALLS_RETURN_WITHIN, node_of(S0), call).ok().flatten()
     }
@@ -111,13 +112,16 @@ impl Script {
     pub fn ask<R: labrpc::Request>(&self, peer: ServerId, args: R) -> R::Reply {
         let text = format!("{args:?}");
         let call = move || Peer::simulated(node_of(S0)).call(&args);
-        match self.world().on_timing(node_of(peer), "test", ANSWER_WITHIN, node_of(S0), call) {
-            Ok(Some(reply)) => reply,
-            _ => self.fail(
-                rule::REQUEST_ANSWERED,
-                format_args!("S0 replies to S{peer}'s {}", R::KIND),
-                format_args!("S0 did not reply within {} s: {text}", ANSWER_WITHIN.as_secs()),
-            ),
-        }
+        self.waiting_since.set(None);
+        self.awaited(|| {
+            let reply = self.world().on_timing(node_of(peer), "test", ANSWER_WITHIN, node_of(S0), call);
+            reply.ok().flatten().ok_or_else(|| {
+                Violation::new(
+                    rule::REQUEST_ANSWERED,
+                    format_args!("S0 replies to S{peer}'s {}", R::KIND),
+                    format_args!("S0 did not reply within {} s: {text}", ANSWER_WITHIN.as_secs()),
+                )
+            })
+        })
     }
 }

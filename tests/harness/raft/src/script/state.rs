@@ -13,10 +13,9 @@ use super::{HEARTBEAT, S0, Script, index_of};
 impl Script {
     /// Submits `command` to S0. Returns `None` if S0 reports that it is not the leader.
     pub fn start(&self, command: &Command) -> Option<EntryId> {
-        let started = self.sent_entries.during_start(|| {
-            let started = self.server.start_command(self.world(), command.clone());
-            started.unwrap_or_else(|violation| self.end_run(violation))
-        });
+        self.waiting_since.set(None);
+        let start = || self.awaited(|| self.server.start_command(self.world(), command.clone()));
+        let started = self.sent_entries.during_start(start);
         if let Some(entry) = started {
             self.started_in.set(Some(entry.term));
         }

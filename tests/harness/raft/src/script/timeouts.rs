@@ -120,12 +120,14 @@ impl Script {
         self.forget();
         for election in ["an", "another"] {
             let mut stand = None;
+            let began = self.now();
             self.deadline(STANDS_WITHIN).wait_until(timeouts.interval(), || {
                 speak(self, self.get_state().0);
                 stand = self.arrived().into_iter().find(|arrived| arrived.is_candidacy_after(term));
                 stand.is_some()
             });
             let Some(stand) = stand else {
+                self.note_wait(began);
                 self.fail(
                     rule,
                     format_args!("S0 starts {election} election, because it hears from no current leader"),
