@@ -11,7 +11,7 @@ tools=${XDG_CACHE_HOME:-$HOME/.cache}/raftlab/ci-tools
 work=$(mktemp -d)
 lab=
 # The last release. What its users could have written from its manual must still work.
-release=c09d42f7
+release=c72fb099
 
 clean_up() {
     # shellcheck disable=SC2046
