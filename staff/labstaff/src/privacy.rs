@@ -47,7 +47,8 @@ pub(crate) fn protect_new(path: &Path, private: u32) {
     let is_shared = parent & (SETGID | GROUP_WRITES) == SETGID | GROUP_WRITES;
     let of_group = if is_shared { private >> 3 } else { 0 };
     set_mode(path, private | of_group | (mode_of(path) & SETGID));
-    name_group(path);
+    // This warns if the drive has ignored the mode.
+    close(path);
 }
 
 /// Takes away the rights of others, and those of a group that cannot write `path`.

@@ -1,6 +1,4 @@
 //! Hints for students, read from `handouts/hints.toml`.
-//!
-//! The file is compiled into the binary, so the two are always in sync.
 
 use std::collections::BTreeMap;
 
@@ -52,9 +50,14 @@ impl Hints {
         self.stages.get(stage)?.get(&format!("task_{task}"))
     }
 
-    /// The hints for a test. All checkpoints have hints; other tests do not.
+    /// The hints for a test. All checkpoints have hints, and a course may give some to any other test.
     pub fn of_test(&self, test: &Test) -> Option<&HintLevels> {
         self.stages.get(test.stage())?.get(test.function())
+    }
+
+    /// True if the file has anything for this test.
+    pub fn mention(&self, test: &Test) -> bool {
+        self.of_test(test).is_some() || self.rules_of(test).is_some()
     }
 
     /// The IDs of the rules that a checkpoint's hints explain; `None` if the file does not list them.
@@ -86,7 +89,7 @@ mod tests {
     use crate::Catalog;
 
     #[test]
-    fn every_task_and_every_checkpoint_has_hints_and_nothing_else() {
+    fn every_task_and_every_checkpoint_has_hints_and_all_hints_have_a_test() {
         let (catalog, hints) = (Catalog::load().unwrap(), Hints::load().unwrap());
         assert!(hints.stages.keys().all(|stage| catalog.stage(stage).is_some()));
         for stage in &catalog.stages {
@@ -94,11 +97,22 @@ mod tests {
             let keys =
                 |test: &Test| [Some(test.function().into()), test.task.map(|task| format!("task_{task}"))];
             let expected: BTreeSet<String> = checkpoints.flat_map(keys).flatten().collect();
-            let hinted: BTreeSet<String> = hints.stages[&stage.id].keys().cloned().collect();
+            let mut hinted: BTreeSet<String> = hints.stages[&stage.id].keys().cloned().collect();
+            for test in catalog.tests_of(&stage.id).filter(|test| !test.is_checkpoint) {
+                hinted.remove(test.function());
+            }
             assert_eq!(hinted, expected, "stage {}", stage.id);
         }
         for (name, levels) in hints.stages.values().flatten() {
-            assert_eq!(levels.len(), if name.starts_with("task_") { 4 } else { 3 }, "{name}");
+            let is_optional = catalog.tests.iter().any(|test| !test.is_checkpoint && test.function() == name);
+            let counts = if name.starts_with("task_") {
+                4..=4
+            } else if is_optional {
+                1..=3
+            } else {
+                3..=3
+            };
+            assert!(counts.contains(&levels.len()), "{name}");
         }
     }
 

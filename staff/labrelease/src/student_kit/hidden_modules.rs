@@ -9,7 +9,12 @@ use super::untracked::HiddenCode;
 use super::{CATALOG, Files, Untracked};
 
 /// Removes them from `files`, the student versions of `originals`, and lists them in `findings`.
-pub(super) fn remove(root: &Path, files: &mut Files, originals: &Files, findings: &mut Untracked) {
+pub(super) fn remove(
+    root: &Path,
+    files: &mut Files,
+    originals: &Files,
+    findings: &mut Untracked,
+) -> Result<(), String> {
     let exists = |path: &str| {
         // On macOS, a path in the wrong case would open the file, but not match its name in the kit.
         let is_misspelled = || originals.keys().any(|name| name.eq_ignore_ascii_case(path));
@@ -33,9 +38,12 @@ pub(super) fn remove(root: &Path, files: &mut Files, originals: &Files, findings
                 findings.unresolved_code.push(HiddenCode { path, line, text });
             }
             Some(source) if used.insert(source.clone()) => {
-                let code =
-                    originals.get(&source.path).cloned().or_else(|| fs::read(root.join(&source.path)).ok());
-                let references = source.references(&code.unwrap_or_default(), &exists);
+                let code = match originals.get(&source.path) {
+                    Some(code) => code.clone(),
+                    None => fs::read(root.join(&source.path))
+                        .map_err(|error| format!("cannot read {}: {error}", source.path))?,
+                };
+                let references = source.references(&code, &exists);
                 pending.extend(references.into_iter().map(|reference| (source.path.clone(), reference)));
             }
             Some(_) => {}
@@ -53,6 +61,7 @@ pub(super) fn remove(root: &Path, files: &mut Files, originals: &Files, findings
     }
     files.retain(|path, _| !hidden.contains(path));
     findings.hidden = Vec::from_iter(hidden);
+    Ok(())
 }
 
 /// True if `text` contains `name`, other than as a part of a longer name. On macOS and Windows, the case may differ.
@@ -123,7 +132,7 @@ mod tests {
         ];
         let originals = Files::from(originals.map(|(path, code)| (path.into(), code.into())));
         let (mut files, mut findings) = (convert(&originals).unwrap(), Untracked::default());
-        remove(tempfile::tempdir().unwrap().path(), &mut files, &originals, &mut findings);
+        remove(tempfile::tempdir().unwrap().path(), &mut files, &originals, &mut findings).unwrap();
         assert_eq!(files.len() + findings.hidden.len(), originals.len());
         findings
     }

@@ -5,7 +5,7 @@ const SELECTORS: [&str; 6] =
 
 /// Checks that the student version of a file has none of them.
 pub(super) fn check(path: &str, content: &[u8]) -> Result<(), String> {
-    let text = std::str::from_utf8(content).unwrap_or_default();
+    let text = String::from_utf8_lossy(content);
     // `contains` is vectorized, whereas `find` is not.
     let present = SELECTORS.iter().filter(|selector| text.contains(**selector));
     let Some(start) = present.filter_map(|selector| text.find(selector)).min() else {

@@ -96,7 +96,7 @@ fn assemble(root: &Path, course_files: Option<&str>) -> Result<(Files, Untracked
     let originals = read(root, parts.iter().chain(&agents).map(String::as_str).chain(course_files))?;
     let mut files = convert(&originals)?;
     let mut untracked = untracked::remove(root, &mut files);
-    hidden_modules::remove(root, &mut files, &originals, &mut untracked);
+    hidden_modules::remove(root, &mut files, &originals, &mut untracked)?;
     untracked.dangling_code = dangling::find(&files, &originals);
     for (path, _) in files.iter().filter(|(path, content)| originals[*path] != **content) {
         untracked.marked_regions.push((path.clone(), marks::count_regions(&ascii_text(&originals[path]))));
@@ -267,7 +267,11 @@ fn check_text(root: &Path, files: &Files, originals: &Files) -> Result<(), Strin
 }
 
 /// Checks the markers in the original of a file, whose line numbers the staff sees.
-fn check_markers(path: &str, content: &[u8]) -> Result<(), String> {
+///
+/// # Errors
+///
+/// If a line resembles a marker, but has no effect.
+pub fn check_markers(path: &str, content: &[u8]) -> Result<(), String> {
     let is_utf8 = std::str::from_utf8(content).is_ok() && !content.contains(&0);
     marks::check(&ascii_text(content), is_utf8).map_err(|why| format!("{path}, {why}"))
 }

@@ -29,6 +29,6 @@ pub fn reflog(root: &Path) -> Option<PathBuf> {
 /// The output of a Git command; `None` if it fails or prints nothing.
 pub(crate) fn git(root: &Path, arguments: &[&str]) -> Option<String> {
     let output = Command::new("git").current_dir(root).env("TZ", "UTC0").args(arguments).output().ok()?;
-    let text = String::from_utf8(output.stdout).ok()?.trim().to_owned();
+    let text = String::from_utf8_lossy(&output.stdout).trim().to_owned();
     (output.status.success() && !text.is_empty()).then_some(text)
 }

@@ -69,6 +69,22 @@ pub(super) fn adapt(catalog: &Catalog, files: &mut Files) {
     }
 }
 
+/// Checks that no file of hints has any for a hidden test, because a hint gives away what its test does.
+pub(super) fn check_hidden_hints(staffs: &Catalog, released: &Catalog, files: &Files) -> Result<(), String> {
+    let mut leaks = Vec::new();
+    for (path, content) in files.iter().filter(|(path, _)| path.ends_with("hints.toml")) {
+        let text = labgrading::text::decode(content).map_err(|why| format!("{path}: {why}"))?;
+        let hints = Hints::read(&text).map_err(|why| format!("{path}, without its omitted lines: {why}"))?;
+        let hinted = hidden(staffs, released).into_iter().filter(|test| hints.mention(test));
+        leaks.extend(hinted.map(|test| format!("{} in {path}", test.id)));
+    }
+    if leaks.is_empty() {
+        return Ok(());
+    }
+    Err(list("students would get the hints for hidden tests:", leaks)
+        + "Put each entry, also under [teaches], between\n  # release: omit begin\n  # release: omit end")
+}
+
 /// A warning that names each file which mentions a test that students lack. Empty if there is none.
 pub(super) fn missing_tests(staffs: &Catalog, released: &Catalog, files: &Files) -> String {
     let is_missing = |word: &&str| {
@@ -104,10 +120,6 @@ pub(super) fn missing_tests(staffs: &Catalog, released: &Catalog, files: &Files)
             } else {
                 tests.extend(word.split(':').filter(|part| names.contains(part)));
             }
-        }
-        if is_page && let Ok(hints) = Hints::read(&text) {
-            let hinted = staffs.tests.iter().filter(|test| hints.of_test(test).is_some());
-            tests.extend(hinted.map(|test| test.id.as_str()).filter(is_missing));
         }
         lines.extend(
             (!tests.is_empty()).then(|| format!("{path}:\n    {}", shortened(&Vec::from_iter(tests)))),

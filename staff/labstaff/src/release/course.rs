@@ -62,6 +62,12 @@ impl<'a> Repository<'a> {
 
     /// The untracked files and folders that Git ignores.
     pub(super) fn ignored(&self) -> Result<Vec<String>, String> {
+        if self.root.join(".git").exists() && git(self.root, &["--version"])?.is_empty() {
+            return Err(
+                "this course hides files, and only Git can tell which files are ignored.\nInstall Git."
+                    .into(),
+            );
+        }
         let paths = git(
             self.root,
             &["ls-files", "--others", "--ignored", "--exclude-standard", "--directory", "-z"],

@@ -19,7 +19,7 @@ pub(super) fn check(unmerged: &BTreeSet<String>) -> Result<(), String> {
 pub(super) fn conflict_markers(files: &Files) -> String {
     let mut paths = Vec::new();
     for (path, content) in files {
-        let text = str::from_utf8(content).unwrap_or_default();
+        let text = String::from_utf8_lossy(content);
         if text.contains("\n>>>>>>> ") && text.lines().any(|line| line.starts_with("<<<<<<< ")) {
             paths.push(path);
         }

@@ -227,6 +227,7 @@ fn checked_files(
     own.retain(|path, content| !is_graded(path) || skeletons.get(path) == Some(content));
     let mut warnings = check_content(&own, as_it_is).map_err(refusal)?;
     test_functions::check(released, &files).map_err(refusal)?;
+    book::check_hidden_hints(catalog, released, &files).map_err(refusal)?;
     if let Some(hidden) = hidden {
         listed::check(&files, &requested, &hidden).map_err(refusal)?;
     }
