@@ -16,6 +16,11 @@ pub fn entries(folder: &Path) -> Result<Vec<PathBuf>, Error> {
     below(folder).max_depth(1).into_iter().map(|entry| Ok(readable(entry)?.into_path())).collect()
 }
 
+/// Like [`entries`], but a folder that does not exist is empty.
+pub(crate) fn entries_if_any(folder: &Path) -> Result<Vec<PathBuf>, Error> {
+    if matches!(folder.try_exists(), Ok(false)) { Ok(Vec::new()) } else { entries(folder) }
+}
+
 /// The name of a file or folder, without its extension.
 pub fn name_of(file: &Path) -> String {
     file.file_stem().unwrap_or_default().to_string_lossy().into_owned()

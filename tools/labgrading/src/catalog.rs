@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::file::CatalogError;
 pub use self::lab::{Lab, lab_of};
-pub use self::policy::{Credit, Faults, Policy, Precautions};
+pub use self::policy::{Credit, Faults, OwnMessages, Policy, Precautions};
 pub use self::released::{END_OF_CORE, standard_stages};
 pub(crate) use self::stage::Requirement;
 pub use self::stage::{Scope, Stage};

@@ -210,3 +210,42 @@ fn an_unfinished_merge_stops_a_release_and_its_markers_are_named_later() {
     commit_all(staffs);
     release(staffs, &[], 0, "the markers of a merge conflict:\n  for-students/syllabus.md\n");
 }
+
+/// A small kit in which `2a::exam` is hidden.
+fn kit_with_hidden_test() -> tempfile::TempDir {
+    let kit = small_kit();
+    let catalog = read(&kit.path().join("tests/catalog.toml"));
+    let line = catalog.lines().find(|line| line.contains("name = \"re_election\"")).expect("2A has it");
+    let entry = "# release: omit begin\n{ name = \"exam\", title = \"an exam\" },\n# release: omit end";
+    hand_in(kit.path(), "", &[("tests/catalog.toml", &catalog.replace(line, &format!("{line}\n{entry}")))]);
+    kit
+}
+
+#[test]
+fn a_hidden_tests_hint_without_markers_stops_the_release() {
+    let kit = kit_with_hidden_test();
+    for hints in ["[2a]\nexam = [\"Wait.\"]\n", "[teaches]\n\"2a::exam\" = [\"ONE_VOTE\"]\n"] {
+        let file = "handouts/hints.toml";
+        hand_in(kit.path(), "", &[(file, hints)]);
+        let (_, files) = release(kit.path(), &[], 2, &format!("2a::exam in {file}"));
+        assert_eq!(files, [""; 0]);
+        hand_in(kit.path(), "", &[(file, &format!("# release: omit begin\n{hints}# release: omit end\n"))]);
+    }
+    release(kit.path(), &[], 0, "2a::exam");
+}
+
+#[test]
+fn a_lost_marker_stops_grade_and_export() {
+    let kit = kit_with_hidden_test();
+    let folder = tempfile::tempdir().expect("a folder can be created");
+    // Without code to grade, nothing is built.
+    hand_in(&folder.path().join("class"), "cal", &[("essay.md", "")]);
+    let [class, out, other] = ["class", "out", "other"].map(|name| folder.path().join(name));
+    expect(kit.path(), &["grade", path(&class), "2a", "--out", path(&out)], 0, "nothing to grade");
+    let catalog = read(&kit.path().join("tests/catalog.toml")).replacen("# release: omit end\n", "", 1);
+    hand_in(kit.path(), "", &[("tests/catalog.toml", &catalog)]);
+    let unknown = "it is unknown which tests are hidden";
+    expect(kit.path(), &["export", "prairielearn", path(&out)], 2, unknown);
+    expect(kit.path(), &["grade", path(&class), "2a", "--out", path(&other)], 2, unknown);
+    assert!(!other.exists());
+}

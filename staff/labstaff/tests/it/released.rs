@@ -283,8 +283,31 @@ fn a_recorded_kit_error_leaves_out_one_student_until_it_is_settled() {
     let last_row = || said(&["export", "csv", out]).strip_prefix(others).expect("the others stay").to_owned();
     assert!(last_row().starts_with("cat,kit-trouble,,"), "{}", last_row());
     hand_in(folder.path(), "", &[("appeals.csv", "name,adjustment,reason\nbob,1,Appeal\ncat,0,Index -1\n")]);
-    said(&["collect", out, "--adjustments", path(&folder.path().join("appeals.csv"))]);
+    assert_eq!(code(&lab(&["collect", out, "--adjustments", path(&folder.path().join("appeals.csv"))])), 3);
+    assert!(last_row().starts_with("cat,kit-trouble,,"), "{}", last_row());
+    said(&["collect", out, "--settle", "cat=zero"]);
     assert!(last_row().starts_with("cat,graded,1,3,1,0,"), "{}", last_row());
+    assert!(!listing(folder.path()).iter().any(|name| name.ends_with(".bak")));
+}
+
+/// The folder is from commit c72fb099, which scaled the scores of Bob and Cat without asking.
+#[test]
+fn scaled_results_ask_for_a_decision_and_can_get_their_grades_back() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    copy_folder(&workspace().join("staff/released/grades-scaled"), folder.path());
+    let out = path(folder.path());
+    assert_eq!(code(&lab(&["export", "csv", out])), 2, "no command has listed the changes yet");
+    let changes = String::from_utf8(lab(&["collect", out]).stderr).expect("it is text");
+    assert!(changes.contains("changed: bob: 3/3 -> ?/3") && changes.contains("review: cat"), "{changes}");
+    let ann = "ann,graded,3,4,4,adjusted by -1 (Style)\n";
+    assert!(said(&["export", "csv", out]).contains(&format!("{ann}bob,unchecked,,4,")));
+    said(&["collect", out, "--settle", "bob=excluded", "--settle", "cat=excluded"]);
+    let table = said(&["export", "csv", out]);
+    for row in
+        [ann, "bob,graded,4,4,3,\"3/3 is scaled to 4/4", "cat,graded,0,4,0,\"1 liveness; 0/3 is scaled"]
+    {
+        assert!(table.contains(row), "{table}");
+    }
     assert!(!listing(folder.path()).iter().any(|name| name.ends_with(".bak")));
 }
 

@@ -149,6 +149,20 @@ impl Grade {
         self.failed_seed().or(self.run.fatal_seed).or_else(reported)
     }
 
+    /// Leaves the test without a verdict, because the death of its process cannot be attributed to the code.
+    pub fn withdraw_verdict(&mut self, why: &str) {
+        let class = Class::KitFault;
+        self.run.outcome = Outcome::Failed(FailureReport {
+            class,
+            cause: why.into(),
+            evidence: Evidence::Silence,
+            summary: why.into(),
+            report: format!("FAIL {}  ({class})\n  {why}\n", self.test.id),
+        });
+        self.run.report = None;
+        self.run.has_died = true;
+    }
+
     /// Adds a later run on other seeds, whose verdict counts.
     pub(super) fn add(&mut self, later: Grade) {
         self.seeds.extend(later.seeds);
@@ -164,7 +178,7 @@ impl Grade {
 pub struct Death {
     /// The test.
     pub test: Test,
-    /// The seed that was running, or all seeds if the process died after the last one.
+    /// The seeds that the process had begun. The earlier ones may have caused the death, as by leaking memory.
     pub seeds: SeedRange,
 }
 
@@ -186,8 +200,8 @@ impl Grades {
     pub fn died(&self) -> Vec<Death> {
         let mut died = Vec::new();
         for grade in self.0.iter().filter(|grade| grade.run.has_died) {
-            let fatal = grade.run.fatal_seed.map(|seed| SeedRange { first: seed, last: seed });
-            if let Some(seeds) = fatal.or(grade.last_seeds()) {
+            if let Some(SeedRange { first, last }) = grade.last_seeds() {
+                let seeds = SeedRange { first, last: grade.run.fatal_seed.unwrap_or(last) };
                 died.push(Death { test: grade.test.clone(), seeds });
             }
         }
@@ -218,6 +232,11 @@ impl Grades {
         })
     }
 
+    /// True if no test could check the servers.
+    pub(crate) fn is_unchecked(&self) -> bool {
+        !self.0.iter().any(Grade::is_judged)
+    }
+
     /// The number of tests that could not check the servers, and their points.
     pub fn not_judged(&self) -> NotJudged {
         let of = || self.0.iter().filter(|grade| !grade.is_judged());
@@ -230,7 +249,7 @@ impl Grades {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotJudged {
     /// The number of tests.
-    pub(crate) tests: usize,
+    pub tests: usize,
     /// Their points, which count towards neither the score nor the maximum.
     pub points: u32,
 }
@@ -279,4 +298,22 @@ pub(crate) fn is_more_specific(grade: &Grade, other: &Grade) -> bool {
 pub(crate) fn rank<'a>(test: &'a Test, failure: &FailureReport) -> (bool, &'a str, u32, Evidence) {
     let names_line = failure.evidence == Evidence::Line;
     (!names_line, test.stage(), test.due_task().unwrap_or(u32::MAX), failure.evidence)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::students::sample_catalog;
+
+    #[test]
+    fn a_death_is_repeated_with_the_seeds_before_it_and_can_lose_its_verdict() {
+        let test = sample_catalog().tests[0].clone();
+        let run =
+            TestRun { has_died: true, fatal_seed: Some(7), is_skipped: false, ..TestRun::skipped(&test) };
+        let mut grades =
+            Grades(vec![Grade { test, seeds: vec![SeedRange { first: 3, last: 20 }], run, partial: None }]);
+        assert_eq!(grades.died()[0].seeds, SeedRange { first: 3, last: 7 });
+        grades.0[0].withdraw_verdict("the machine may be the cause");
+        assert_eq!((grades.0[0].class(), grades.0[0].has_verdict()), (Some(Class::KitFault), false));
+    }
 }

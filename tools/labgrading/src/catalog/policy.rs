@@ -16,6 +16,26 @@ pub struct Policy {
     pub free_attempts: u32,
     /// The penalty for each additional submission, as a percentage of the points earned.
     pub percent_per_attempt: u32,
+    /// What becomes of a submission that some tests cannot check, because it has messages of its own.
+    #[serde(default, skip_serializing_if = "OwnMessages::is_review")]
+    pub own_messages: OwnMessages,
+}
+
+/// A course's rule for messages that scripted peers do not understand, such as PreVote.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum OwnMessages {
+    /// The submission has no score until the staff decide what its unchecked tests earn.
+    #[default]
+    Review,
+    /// The unchecked tests are left out of the maximum, and the score is scaled.
+    Welcome,
+}
+
+impl OwnMessages {
+    fn is_review(&self) -> bool {
+        *self == OwnMessages::Review
+    }
 }
 
 /// How a test awards its points.
@@ -75,6 +95,7 @@ mod tests {
             percent_per_late_day: 10,
             free_attempts: 5,
             percent_per_attempt: 1,
+            own_messages: OwnMessages::Review,
         };
         assert_eq!(policy.percent_off(2, 5), 0);
         assert_eq!(policy.percent_off(3, 7), 12);

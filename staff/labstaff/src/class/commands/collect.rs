@@ -1,5 +1,6 @@
 //! `cargo lab collect`: combines the results of all shards, and corrects their points.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
@@ -12,7 +13,8 @@ use crate::class::decisions::adjustments::Adjustments;
 use crate::class::decisions::late_days::LateDays;
 use crate::class::decisions::policy_note;
 use crate::class::decisions::setting::Setting;
-use crate::class::decisions::weights::{WeightArgument, describe_effect};
+use crate::class::decisions::settlements::{SettleArgument, refusal};
+use crate::class::decisions::weights::{WeightArgument, describe_effect, original_points};
 use crate::class::overview::Book;
 use crate::class::results_folder::lock::Lock;
 use crate::class::results_folder::plan::Plan;
@@ -20,8 +22,8 @@ use crate::class::results_folder::{
     changes, conflicts, decisions_file, ownership, results, shard_tables, summary_file,
 };
 use crate::class::scores::report::Report;
-use crate::class::scores::scoring::grade_all;
-use crate::class::verdicts::unscored::Unscored;
+use crate::class::scores::scoring::{Scoring, grade_all};
+use crate::class::verdicts::unscored::{Earns, Unscored};
 use crate::privacy;
 use crate::stderr::{folded, near, say, shortened};
 
@@ -34,7 +36,7 @@ writes grades.json into OUT and prints the table, just as a single run would. If
 with their shards, and writes nothing. A result for other files, options or kits than those of the latest run counts as \
 missing. Rerun those shards: submissions that already have results are skipped.
 
-Three options change points without regrading, in this order: --weight, --metadata and --adjustments. No verdict \
+Four options change points without regrading, in this order: --settle, --weight, --metadata and --adjustments. No verdict \
 changes. Each is stored in class-decisions.json, with the policy, and no shard replaces it. For example, this gives \
 everyone the points of a faulty test:
   cargo lab collect OUT --weight 2b::backup=full
@@ -58,6 +60,10 @@ pub(crate) struct CollectArguments {
     /// Repeat it for more tests.
     #[arg(long = "weight", value_name = "ID=POINTS")]
     weights: Vec<WeightArgument>,
+    /// Decide what a student's tests without a verdict earn: `zero`, `full`, or `excluded` from the maximum. It holds for
+    /// the files that were graded, and `default` undoes it. Repeat it for more students.
+    #[arg(long = "settle", value_name = "NAME=CHOICE")]
+    settlements: Vec<SettleArgument>,
     /// A CSV file with the columns name, adjustment (whole points, such as 3 or -2) and reason. Students see their
     /// reasons. Repeat it for more tables. Together they replace the stored one, so a file with only the titles removes all
     /// adjustments.
@@ -73,7 +79,7 @@ pub(crate) struct CollectArguments {
 }
 
 impl CollectArguments {
-    /// What the options decide.
+    /// What the options decide, apart from settlements.
     fn settings(&self) -> Vec<Setting> {
         let mut settings: Vec<Setting> =
             self.weights.iter().map(|weight| Setting::Weight(weight.test.clone())).collect();
@@ -124,11 +130,13 @@ pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result
     ownership::check_inputs(out, &stored, metadata.iter().chain(adjustments).map(PathBuf::as_path))?;
     let mut plan = decide(catalog, &stored, arguments, &unscored)?;
     conflicts::check_not_overtaken(out, &plan)?;
-    let settled = conflicts::check(out, &plan, &arguments.settings())?;
-    plan.copies.extend(settled);
+    let mut decided = arguments.settings();
+    decided.extend(settle(catalog, &mut plan, &arguments.settlements, &unscored)?);
+    let superseded = conflicts::check(out, &plan, &decided)?;
+    plan.copies.extend(superseded);
     let reports = grade_all(&plan, &unscored)?;
     let authors = plan.authors();
-    let summarized = summary_file::read(out).unwrap_or_default();
+    let summarized = summary_file::read_if_any(out)?.unwrap_or_default();
     let mut notes = plan.decisions.late.removed_from(&stored.decisions.late, &authors);
     notes.extend(changes::lost_corrections(&summarized, &stored));
     if !arguments.update_policy {
@@ -141,7 +149,7 @@ pub(crate) fn combine(catalog: &Catalog, arguments: &CollectArguments) -> Result
         let mut before = grade_all(&stored, &unscored).unwrap_or_else(|_| reports.clone());
         // An adjustment may also make up for a penalty that this command adds.
         for (old, new) in before.iter_mut().zip(&reports) {
-            // The adjustment itself has settled a fault of the kit.
+            // This command may have given the submission its first score.
             if !old.has_score() {
                 old.clone_from(new);
             }
@@ -175,7 +183,9 @@ fn other_policies(plan: &Plan, policies: &[Option<Policy>]) -> Option<String> {
     let policy = plan.decisions.policy?;
     let mut names = Vec::new();
     for (name, own) in plan.submissions.iter().zip(policies) {
-        if own.is_some_and(|own| Policy { credit: policy.credit, ..own } != policy) {
+        if own.is_some_and(|own| {
+            Policy { credit: policy.credit, own_messages: policy.own_messages, ..own } != policy
+        }) {
             names.push(name);
         }
     }
@@ -221,4 +231,51 @@ fn decide(
         decisions.policy.get_or_insert(catalog.policy);
     }
     Ok(Plan { decisions, ..stored.clone() })
+}
+
+/// Makes the settlements in `arguments`, and returns what they decide. `class` is in the order of the plan.
+fn settle(
+    catalog: &Catalog,
+    plan: &mut Plan,
+    arguments: &[SettleArgument],
+    class: &[Unscored],
+) -> Result<Vec<Setting>, Error> {
+    let mut names: Vec<String> = Vec::new();
+    for argument in arguments {
+        let name = plan.find_submission(&argument.name)?;
+        if names.contains(&name) {
+            return Err(refusal(&argument.name, "this submission is named twice"));
+        }
+        plan.decisions.settlements.withdraw(&name);
+        names.push(name);
+    }
+    let scoring = Scoring::of(plan)?;
+    let results: BTreeMap<&String, &Unscored> = plan.submissions.iter().zip(class).collect();
+    for (name, argument) in names.iter().zip(arguments) {
+        let Some(earns) = argument.earns else { continue };
+        let unscored = results[name];
+        let report = scoring.grade(name, unscored)?;
+        let mut open = report.undecided();
+        // One student may be an exception to a policy that welcomes their own messages.
+        if open.is_empty() {
+            open = unscored.without_verdict();
+            open.retain(|test| !report.corrections.is_waived(&test.id));
+        }
+        if open.is_empty() {
+            return Err(refusal(&argument.name, "no test of this submission lacks a verdict"));
+        }
+        if earns == Earns::Excluded && open.len() == report.tests.len() {
+            return Err(refusal(&argument.name, "no test has a verdict, so there is no score to scale"));
+        }
+        let mut tests = BTreeMap::new();
+        for test in open {
+            let points = match plan.assignment.as_ref().and_then(|all| all.points.get(&test.id)) {
+                Some(&points) => points,
+                None => original_points(&test.id, catalog, class).map_err(|why| refusal(&test.id, &why))?,
+            };
+            tests.insert(test.id.clone(), points);
+        }
+        plan.decisions.settlements.add(name, &unscored.facts, tests, earns);
+    }
+    Ok(names.into_iter().map(Setting::Settlement).collect())
 }

@@ -48,7 +48,6 @@ struct Terms {
 
 impl Work {
     fn of(report: &Report) -> Work {
-        let files: Vec<_> = report.facts.files.iter().map(|file| (&file.path, &file.hash)).collect();
         let mut failures = Vec::new();
         let mut points = 0;
         for test in &report.tests {
@@ -59,7 +58,7 @@ impl Work {
             }
         }
         Work {
-            files: bytes_hash(json!(files).to_string().as_bytes()),
+            files: report.facts.files_hash(),
             failures: bytes_hash(json!(failures).to_string().as_bytes()),
             points,
         }
@@ -86,8 +85,8 @@ impl Terms {
     fn of(report: &Report) -> Terms {
         let mut waived = BTreeSet::new();
         for weight in &report.corrections.weights {
-            let is_judged = report.test(&weight.test).is_none_or(|score| score.is_judged());
-            if weight.is_waiver() && is_judged && weight.earned < weight.from {
+            let counts = report.test(&weight.test).is_none_or(|score| score.counts());
+            if weight.is_waiver() && counts && weight.earned < weight.from {
                 waived.insert(weight.test.clone());
             }
         }

@@ -117,8 +117,8 @@ impl Adjustments {
         rows::check_comments(&new.0, heading, &new.contents(&[])).map_err(refusal)?;
         let matches = match_rows(&new.0, authors).map_err(refusal)?;
         matches.check_reasons().map_err(refusal)?;
-        // An adjustment settles a fault of the kit, and so gives that submission a score.
-        let others = class.iter().filter(|one| one.verdicts.kit_faults().is_empty());
+        // A row may wait for a settlement, so that one table of marks can list the whole class.
+        let others = class.iter().filter(|one| one.without_verdict().is_empty());
         match &matches.unused(others.map(|one| &one.facts))[..] {
             [] if table.rows.len() == 1 => Ok(Adjustments::default()),
             [] => Ok(new),

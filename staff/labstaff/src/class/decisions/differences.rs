@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde_json::json;
+
 use super::setting::Setting;
 use super::{Decisions, policy_lines};
 use crate::class::roster::authors::Author;
@@ -61,6 +63,10 @@ fn settings(decisions: &Decisions, authors: &[Author]) -> BTreeMap<Setting, Line
     }
     for (test, points) in decisions.weights.values() {
         add(Setting::Weight(test.into()), vec![points.clone()], format!("--weight {test}={points}"));
+    }
+    for (name, settlement) in decisions.settlements.iter() {
+        let line = format!("--settle {name}={}", settlement.earns.word());
+        add(Setting::Settlement(name.clone()), vec![json!(settlement).to_string()], line);
     }
     for (setting, rows) in decisions.rows(authors) {
         for row in rows {

@@ -7,6 +7,7 @@ mod gradescope_metadata;
 pub(crate) mod late_days;
 mod matching;
 pub(crate) mod setting;
+pub(crate) mod settlements;
 mod stored_rows;
 pub(crate) mod weights;
 
@@ -21,6 +22,7 @@ use self::adjustments::Adjustments;
 use self::late_days::LateDays;
 use self::matching::{Row, Students};
 use self::setting::Setting;
+use self::settlements::Settlements;
 use self::weights::Weights;
 use super::roster::authors::Author;
 use super::scores::deduction::Deduction;
@@ -36,6 +38,8 @@ pub(crate) struct Decisions {
     pub(crate) late: LateDays,
     #[serde(skip_serializing_if = "Weights::is_empty")]
     pub(crate) weights: Weights,
+    #[serde(skip_serializing_if = "Settlements::is_empty")]
+    pub(crate) settlements: Settlements,
     #[serde(skip_serializing_if = "Adjustments::is_empty")]
     pub(crate) adjustments: Adjustments,
     #[serde(skip_serializing_if = "Bases::is_empty")]
@@ -88,18 +92,19 @@ impl Decisions {
     }
 
     pub(crate) fn has_corrections(&self) -> bool {
-        !self.weights.is_empty() || !self.adjustments.is_empty()
+        !self.weights.is_empty() || !self.settlements.is_empty() || !self.adjustments.is_empty()
     }
 }
 
 /// The keys and values of a policy, as in the catalogue.
-fn policy_lines(policy: Policy) -> [(&'static str, String); 5] {
+fn policy_lines(policy: Policy) -> [(&'static str, String); 6] {
     [
         ("credit", json!(policy.credit).to_string()),
         ("free_late_days", policy.free_late_days.to_string()),
         ("percent_per_late_day", policy.percent_per_late_day.to_string()),
         ("free_attempts", policy.free_attempts.to_string()),
         ("percent_per_attempt", policy.percent_per_attempt.to_string()),
+        ("own_messages", json!(policy.own_messages).to_string()),
     ]
 }
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::class::scores::corrections::{POINTS_MAX, Reweighted};
 use crate::class::scores::report::Report;
-use crate::class::verdicts::unscored::{Score, Unscored, stage_of};
+use crate::class::verdicts::unscored::{Earns, Score, Unscored, stage_of};
 use crate::stderr::folded;
 
 /// A value of `--weight`, such as `2b::backup=0`.
@@ -71,6 +71,11 @@ impl Weights {
         self.0.get(test).is_some_and(|weight| weight.points == 0 || weight.is_full)
     }
 
+    /// The points of a test, if everyone gets them.
+    pub(crate) fn given_to_everyone(&self, test: &str) -> Option<u32> {
+        self.0.get(test).filter(|weight| weight.is_full).map(|weight| weight.original)
+    }
+
     /// Each test, and its weight in command-line syntax.
     pub(super) fn values(&self) -> impl Iterator<Item = (&str, String)> {
         let value = |weight: &Weight| if weight.is_full { "full".into() } else { weight.points.to_string() };
@@ -126,9 +131,12 @@ impl Weights {
     /// Applies the weights to a report without corrections, whose tests gave this credit. Its grade must be computed afterwards.
     pub(crate) fn apply(&self, report: &mut Report, graded_with: Option<Credit>) -> Result<(), Error> {
         let is_partial = graded_with == Some(Credit::ShareOfSeeds)
-            || report.tests.iter().any(|score| score.class.is_some() && score.points > Some(0));
+            || report
+                .tests
+                .iter()
+                .any(|score| score.class.is_some() && score.settled.is_none() && score.points > Some(0));
         for (test, &Weight { points, original, is_full }) in &self.0 {
-            let score = report.test(test).filter(|score| score.is_judged());
+            let score = report.test(test).filter(|score| score.counts());
             let (from, earned) =
                 score.map_or((original, 0), |score| (score.max_points, score.points.unwrap_or(0)));
             let to = if is_full { from } else { points };
@@ -143,7 +151,7 @@ impl Weights {
                     report.facts.name
                 ))));
             }
-            let points = if is_full && report.has_score() {
+            let points = if is_full && (report.has_score() || report.facts.status.awaits_decision()) {
                 Some(to)
             } else {
                 score.map_or(Some(0), |score| credit(score, to, is_partial))
@@ -159,28 +167,30 @@ impl Weights {
             report.corrections.weights.push(Reweighted { test: test.clone(), from, to, earned, is_full });
         }
         match report.max_points {
-            0 if !report.corrections.weights.is_empty() => Err(Error::Usage(folded(&format!(
-                "with the weights {}, {} would have no points to earn",
-                self.describe(),
-                report.facts.name
-            )))),
+            0 if !report.corrections.weights.is_empty() && !report.facts.status.awaits_decision() => {
+                Err(Error::Usage(folded(&format!(
+                    "with the weights {}, {} would have no points to earn",
+                    self.describe(),
+                    report.facts.name
+                ))))
+            }
             _ => Ok(()),
         }
     }
 }
 
 /// The points with which a test was graded.
-fn original_points(test: &str, catalog: &Catalog, class: &[Unscored]) -> Result<u32, String> {
+pub(crate) fn original_points(test: &str, catalog: &Catalog, class: &[Unscored]) -> Result<u32, String> {
     let scores: Vec<_> =
         class.iter().filter_map(|one| Some((&one.verdicts, one.verdicts.test(test)?))).collect();
-    let judged = scores.iter().find(|(_, score)| score.is_judged());
+    let judged = scores.iter().find(|(_, score)| score.counts());
     let (verdicts, score) = judged.or(scores.first()).ok_or_else(|| no_such_test(test, catalog, class))?;
-    if score.is_judged() {
+    if score.counts() {
         return Ok(score.max_points);
     }
     // Only the sum of the unjudged tests is recorded. It shows whether the catalogue still has their points.
     let points = |id: &str| catalog.test(id).map(|test| test.points);
-    let unjudged = verdicts.tests.iter().filter(|score| !score.is_judged());
+    let unjudged = verdicts.tests.iter().filter(|score| !score.counts());
     let sum: Option<u32> = unjudged.map(|score| points(&score.id)).sum();
     points(test)
         .filter(|_| sum == Some(verdicts.not_judged.points))
@@ -221,6 +231,9 @@ pub(crate) fn describe_effect(before: &[Report], after: &[Report]) -> String {
 
 /// The points that a verdict earns out of `weight`; `None` if the result does not determine them.
 fn credit(score: &Score, weight: u32, is_partial: bool) -> Option<u32> {
+    if score.settled.is_some() || score.is_kit_fault() {
+        return Some(if score.settled == Some(Earns::Full) { weight } else { 0 });
+    }
     match (score.class, score.share) {
         (None, _) => Some(if score.has_passed() { weight } else { 0 }),
         (_, Some(share)) => Some(share.of_points(weight)),
@@ -238,7 +251,7 @@ fn credit(score: &Score, weight: u32, is_partial: bool) -> Option<u32> {
 /// was not built.
 pub(crate) fn rescore(report: &mut Report, test: &str, (from, to): (u32, u32), points: u32) {
     let replace = |sum: &mut u32, old: u32, new: u32| *sum = (*sum + new).saturating_sub(old);
-    if report.test(test).is_some_and(|score| !score.is_judged()) {
+    if report.test(test).is_some_and(|score| !score.counts()) {
         return replace(&mut report.not_judged.points, from, to);
     }
     let earned = report.test(test).and_then(|score| score.points).unwrap_or(0);

@@ -15,6 +15,7 @@ use crate::class::results_folder::result_file::ResultFile;
 use crate::class::results_folder::{conflicts, decisions_file, results, shard_tables, summary_file};
 use crate::class::scores::report::Report;
 use crate::class::scores::scoring::Scoring;
+use crate::folder::entries_if_any;
 use crate::stderr::{folded, near, shortened};
 
 #[derive(Default)]
@@ -38,6 +39,8 @@ struct Scored {
 impl Class {
     /// Reads the results of the submission called `name`, or of all submissions.
     pub(super) fn read(out: &Path, name: Option<&str>) -> Result<Class, Error> {
+        // The checks below would take a folder that cannot be listed for one without other files.
+        entries_if_any(out)?;
         let mut plan = Plan::read(out)?.unwrap_or_default();
         let mut notes: Vec<String> = decisions_file::apply(out, &mut plan)?.into_iter().collect();
         conflicts::check(out, &plan, &[])?;
@@ -117,10 +120,9 @@ fn score(scoring: Option<&Scoring>, name: &str, mut file: ResultFile) -> Result<
 
 /// Refuses grades whose change no command has listed, as after copying other results into the folder.
 fn check_collected(out: &Path, requested: &[Scored], is_whole_class: bool) -> Result<(), Error> {
-    let mut summarized = match summary_file::read(out) {
-        Err(_) if !is_whole_class => return Ok(()),
-        read => read?,
-    };
+    let summarized =
+        if is_whole_class { Some(summary_file::read(out)?) } else { summary_file::read_if_any(out)? };
+    let Some(mut summarized) = summarized else { return Ok(()) };
     let mut changed = BTreeSet::new();
     for Scored { report, .. } in requested {
         if !summarized.remove(&report.facts.name).is_some_and(|entry| entry.matches(report)) {

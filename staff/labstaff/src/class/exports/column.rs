@@ -96,6 +96,34 @@ impl Column {
         plain(self.title(rows)).contains("[total pts:")
     }
 
+    pub(super) fn is_brightspaces(&self, rows: &[Vec<String>]) -> bool {
+        plain(self.title(rows)).contains(" points grade")
+    }
+
+    /// True if the maximum or a grade has a decimal comma. Other cells may hold any text, even a student's.
+    pub(super) fn has_decimal_comma(&self, rows: &[Vec<String>]) -> bool {
+        let is_worksheet = self.is_in_worksheet(rows);
+        let rows = &rows[self.heading..];
+        let cells =
+            |place: usize| rows[1..].iter().filter_map(move |row| row.get(place)).map(|cell| cell.trim());
+        let mut places = vec![self.place];
+        if is_worksheet {
+            places.push(self.place + 1);
+        } else {
+            // Moodle's gradebook states no maximums, but ends each grade's title with its type, as in `(Real)`.
+            let has_only_grades = |place: usize| {
+                let title = plain(&rows[0][place]);
+                title.ends_with(')')
+                    && !title.ends_with("(feedback)")
+                    && cells(place).all(|cell| ["", "-"].contains(&cell) || is_numeric(cell))
+            };
+            let is_grade = |&place: &usize| stated_maximum(rows, place).is_some() || has_only_grades(place);
+            places.extend((0..rows[0].len()).filter(is_grade));
+        }
+        let has_comma = |cell: &str| cell.rfind(',') > cell.rfind('.') && number(cell).is_some();
+        self.stated.as_deref().into_iter().chain(places.into_iter().flat_map(cells)).any(has_comma)
+    }
+
     /// The points that the file states, or the reason why they are unknown.
     fn maximum(&self) -> Result<f64, String> {
         let stated = self.stated.as_deref().ok_or("the gradebook does not state its maximum")?;
@@ -164,12 +192,6 @@ pub(super) fn number(cell: &str) -> Option<f64> {
         .parse()
         .ok()
         .filter(|number: &f64| number.is_finite())
-}
-
-/// True if the numbers in a table have a decimal comma.
-pub(super) fn has_decimal_comma(rows: &[Vec<String>]) -> bool {
-    let has_comma = |cell: &String| cell.rfind(',') > cell.rfind('.') && number(cell).is_some();
-    rows.iter().flatten().any(has_comma)
 }
 
 #[cfg(test)]

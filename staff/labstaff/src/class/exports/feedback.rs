@@ -1,6 +1,6 @@
 //! `--feedback`: an archive with each student's feedback, for the bulk upload of Canvas or Moodle.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use lab::Error;
@@ -19,25 +19,27 @@ use crate::zip::zip;
 
 const PAGE: &str = "feedback.html";
 
-/// Writes the archive `file` from the results in `out`, and adds to the summary.
+/// Writes the archive `file` from the results in `out`, and adds to the summary. `unreturned` says why some submissions
+/// must get no feedback.
 pub(super) fn write(
     file: &Path,
     out: &Path,
     class: &Class,
-    (students, left_out): (&BTreeMap<String, Vec<String>>, &BTreeSet<String>),
+    (students, unreturned): (&BTreeMap<String, Vec<String>>, &BTreeMap<String, &'static str>),
     scaling: Scaling,
     summary: &mut Summary,
 ) -> Result<(), Error> {
     let reports = class.reports_by_name();
     let Class { plan, exported: class, .. } = class;
     let mut files = Files::new();
+    let mut has_unnamed = false;
     let progress = Progress::new("writing the feedback");
     for (number, graded @ Graded { name, .. }) in (1..).zip(class) {
         progress.say(format!("writing feedback {number} of {}", class.len()));
         let student = students.get(name).map(|names| names.join("; "));
         let upload = plan.assignment.as_ref().and_then(|assignment| assignment.uploads.get(name));
         let entry = match graded.score() {
-            _ if left_out.contains(name) => Err("the table of names leaves it out"),
+            _ if unreturned.contains_key(name) => Err(unreturned[name]),
             Some(_) => {
                 let mut report = reports[&**name].clone();
                 report.facts.name = student.unwrap_or(report.facts.name);
@@ -48,6 +50,7 @@ pub(super) fn write(
                     upload,
                     &results::feedback_on(out, name, &report, scaling, &withheld)?.self_contained(),
                 )
+                .inspect_err(|_| has_unnamed = true)
             }
             None => Err("it has no score"),
         };
@@ -75,8 +78,11 @@ pub(super) fn write(
         files.len(),
         class.len()
     );
-    if files.len() < class.len() {
-        note += &format!(" Send the others {} yourself.", out.join("NAME").join(FEEDBACK).display());
+    if has_unnamed {
+        note += &format!(
+            " If a file could not be named, send {} yourself.",
+            out.join("NAME").join(FEEDBACK).display()
+        );
     }
     summary.add(Topic::Feedback, note);
     Ok(())

@@ -5,9 +5,13 @@ use serde_json::{Value, json};
 use super::input::{Graded, TestResult};
 
 pub(super) fn results(graded: &Graded) -> Value {
+    let mut output = graded.output_without_verdicts();
+    if graded.score().is_none() && !graded.awaits_decision {
+        output += "\n\nPlease submit only the archive from `cargo lab submit`.";
+    }
     let mut results = json!({
         // Students see this at once, even if the tests are hidden until the grades are published.
-        "output": graded.output_without_verdicts(),
+        "output": output,
         "output_format": "text",
         "test_output_format": "text",
         // The grader's output is for the staff.

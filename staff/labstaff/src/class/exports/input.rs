@@ -1,5 +1,7 @@
 //! A submission's results, as the formats need them.
 
+use std::collections::BTreeSet;
+
 use lab::run::grade::NotJudged;
 use labgrading::Class;
 use serde::Deserialize;
@@ -11,6 +13,7 @@ use crate::class::scores::deduction::penalty;
 use crate::class::scores::report::scale;
 use crate::class::verdicts::facts::Left;
 use crate::class::verdicts::hidden_seeds;
+use crate::class::verdicts::unscored::Earns;
 
 /// The results of a submission, as written by `cargo lab grade`.
 #[derive(Debug, Deserialize)]
@@ -30,12 +33,20 @@ pub(super) struct Graded {
     ran_on: Option<String>,
     #[serde(default)]
     pub(super) ignored: Vec<Left>,
-    /// The grade, after any deduction. `None` if it was skipped, or if the kit or the machine failed.
+    /// The grade, after any deduction. `None` if it was skipped, or awaits a decision.
     pub(super) points: Option<u32>,
     /// The points of the tests that apply to the submission.
     pub(super) max_points: u32,
     #[serde(default)]
     not_judged: NotJudged,
+    /// What the report says about the tests that a settlement has given points, and about those outside the maximum.
+    #[serde(skip)]
+    settled: Option<String>,
+    #[serde(skip)]
+    excluded: Option<String>,
+    /// True if the staff have yet to decide what its tests without a verdict earn.
+    #[serde(skip)]
+    pub(super) awaits_decision: bool,
     pub(super) stages: Vec<StageResult>,
     pub(super) tests: Vec<TestResult>,
     /// The compiler errors, or the reason the submission was rejected.
@@ -59,6 +70,7 @@ pub(super) struct TestResult {
     /// 0 if the test does not apply to the submission, or only gives feedback.
     pub(super) max_points: u32,
     class: Option<Class>,
+    settled: Option<Earns>,
     #[serde(default)]
     pub(super) passed: bool,
     #[serde(default)]
@@ -81,23 +93,32 @@ impl Graded {
         let mut graded = Graded::deserialize(&file.json).ok()?;
         let failures = graded.tests.iter().filter_map(|test| Some((&*test.id, test.class?)));
         graded.note = graded.corrections.shown_note(&graded.note, failures);
+        graded.settled = file.shown.describe_settled();
+        graded.excluded = file.shown.describe_excluded();
+        graded.awaits_decision = file.shown.facts.status.awaits_decision();
         for test in &mut graded.tests {
             if graded.corrections.is_waived(&test.id) {
                 test.passed = true;
                 test.report = Some("Waived by the course staff.".into());
+            } else if let Some(earns) = test.settled {
+                test.passed = earns == Earns::Full;
+                test.report = Some("This test has no verdict. The course staff decided its points.".into());
             }
         }
         Some(graded)
     }
 
-    /// Replaces the reports that would give away a hidden test or a hidden seed. Returns their number.
-    pub(super) fn withhold_hidden(&mut self) -> usize {
+    /// Replaces the reports that would give away a hidden test or a hidden seed. Returns their number. The catalogue now
+    /// hides the tests in `hidden`, whatever it said when they were graded.
+    pub(super) fn withhold_hidden(&mut self, hidden: &BTreeSet<String>) -> usize {
         let mut withheld = 0;
         for test in self.tests.iter_mut().filter(|test| !test.passed && test.report.is_some()) {
-            let Some(class) = test.class else { continue };
+            let Some(class) = test.class.filter(|_| test.settled.is_none()) else { continue };
             let id = &test.id;
             let why = match test.on_hidden_seed {
-                _ if test.hidden => "This test is hidden, so its report is withheld.".into(),
+                _ if test.hidden || hidden.contains(id) => {
+                    "This test is hidden, so its report is withheld.".into()
+                }
                 Some(true) => format!(
                     "It failed on a hidden seed, so its report is withheld. To find such a run:\n  \
                      cargo lab test {id} --seeds 1000"
@@ -129,7 +150,7 @@ impl Graded {
 
     /// The tests that apply to the submission; none if it has no score.
     pub(super) fn judged(&self) -> impl Iterator<Item = &TestResult> {
-        self.tests.iter().filter(|test| test.class != Some(Class::NotJudged) && self.score().is_some())
+        self.tests.iter().filter(|test| Earns::counts(test.settled, test.class) && self.score().is_some())
     }
 
     /// The grade as a fraction of the maximum. `None` if nothing was graded, which is different from zero.
@@ -145,7 +166,7 @@ impl Graded {
 
     /// True if the submission was scored out of fewer points than the rest of the class.
     pub(super) fn is_scaled(&self) -> bool {
-        self.not_judged.points > 0
+        self.not_judged.points > 0 && self.points.is_some()
     }
 
     /// The grade on a scale that ends at `maximum`, rounded to two decimals.
@@ -160,7 +181,7 @@ impl Graded {
 
     /// The note, and the reasons for any deduction or scaling.
     pub(super) fn remark(&self) -> String {
-        let scaling = self.not_judged.describe().filter(|_| self.is_scaled()).map(|why| {
+        let scaling = self.excluded.clone().filter(|_| self.not_judged.points > 0).map(|why| {
             let Some((points, score)) = self.points.zip(self.score()) else { return why };
             format!("{points}/{} is scaled to {score}/{}: {why}", self.max_points, self.full_points())
         });
@@ -168,8 +189,13 @@ impl Graded {
     }
 
     fn joined(&self, note: &str, scaling: Option<String>) -> String {
-        let notes =
-            [note, &*self.taken_off, &self.corrections.describe(), scaling.as_deref().unwrap_or_default()];
+        let notes = [
+            note,
+            &*self.taken_off,
+            &self.corrections.describe(),
+            self.settled.as_deref().unwrap_or_default(),
+            scaling.as_deref().unwrap_or_default(),
+        ];
         notes.into_iter().filter(|note| !note.is_empty()).collect::<Vec<_>>().join("; ")
     }
 
@@ -189,8 +215,18 @@ impl Graded {
 
     /// Like [`Graded::output`], but reveals neither the score nor the number of failed tests.
     pub(super) fn output_without_verdicts(&self) -> String {
+        // The note of a kit error may name a hidden test, and the errors may name the grader's files.
+        if self.awaits_decision {
+            let cause = match &*self.status {
+                "unchecked" => "your servers use their own messages, which some tests do not understand",
+                _ => "the grader or its machine failed in some tests",
+            };
+            return format!(
+                "This submission has no score yet, because {cause}. The course staff will review it, and set the score."
+            );
+        }
         let note = if self.status == "graded" && self.errors.is_empty() { "" } else { &self.note };
-        let scaling = self.not_judged.describe().filter(|_| self.is_scaled()).map(|why| {
+        let scaling = self.excluded.as_ref().filter(|_| self.is_scaled()).map(|why| {
             format!("the score is scaled from {} to {} points: {why}", self.max_points, self.full_points())
         });
         self.output_with(&self.joined(note, scaling))
@@ -231,5 +267,6 @@ pub(super) fn graded(name: &str, points: u32, max_points: u32, not_judged: u32) 
         "not_judged": { "tests": 1, "points": not_judged },
         "stages": [], "tests": [{ "id": "2a::test", "points": points, "max_points": max_points }],
     });
-    serde_json::from_value(results).expect("they are results")
+    let graded: Graded = serde_json::from_value(results).expect("they are results");
+    Graded { excluded: graded.not_judged.describe(), ..graded }
 }

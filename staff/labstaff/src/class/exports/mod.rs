@@ -16,20 +16,24 @@ mod prairielearn;
 mod summary;
 pub(super) mod upload;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 use lab::Error;
+use lab::kit::Kit;
+use lab::students::catalog;
 use lab::terminal::progress::Progress;
 use lab::terminal::put_bytes;
+use laboutput::quoted;
 use serde_json::Value;
 
 use self::class::Class;
-use self::gradebook::GradebookArguments;
+use self::gradebook::{GradebookArguments, Request};
 use self::summary::{Summary, Topic};
 use super::feedback::Scaling;
 use super::results_folder::lock::Lock;
+use super::verdicts::hidden_tests;
 use crate::stderr::say;
 
 /// The text of `cargo lab export --help`.
@@ -45,21 +49,22 @@ For the whole class, or only for NAME:
   csv           a table with one row per submission
   canvas        one column of a gradebook, filled in; also called moodle, blackboard or brightspace
 
-A submission with its own messages is scored out of fewer points; every format scales it to the full points.
+If tests without a verdict are excluded from a submission's maximum, every format scales it to the full points.
 
 For a gradebook, specify the file and the column. The points are scaled to the column's maximum. A submission is \
 matched by the ID and the name in its file name, or else by a name that is exact and unique. If there is any \
 doubt, its row is left out, and so are all other assignments:
   cargo lab export canvas OUT --gradebook in.csv --column \"Lab 2\" >out.csv
-Only empty cells are filled, unless you pass --replace. Download the gradebook again after each upload.
+Only empty cells are filled. --replace also updates the cells that hold an earlier score from these results. A grade \
+that someone has entered is replaced only if you give its student's NAME too. Download the gradebook again after each upload.
 
 With --feedback, each student's feedback is also written to a zip archive, under the name of their submission in the \
 download. Upload it with \"Re-Upload Submissions\" in Canvas, or \"Upload multiple feedback files in a \
 zip\" in Moodle.
 
 Read the summary on standard error before you upload. It lists zeros, kept or replaced grades, ignored source files, missing or \
-unused late days, and submissions that were skipped or not matched. A submission that was skipped, or that has a kit error, has no \
-score in any format.
+unused late days, and submissions that were skipped or not matched. A submission that was skipped, or whose tests without a verdict \
+are not settled, has no score in any format.
 
 Exit codes: 0 printed; 2 usage error; 3 the kit or the machine failed, or classroom50 lacks a score.";
 
@@ -95,8 +100,13 @@ enum Format {
     Classroom50,
     Junit,
     Csv,
-    #[value(aliases = gradebook::OTHER_SYSTEMS)]
     Canvas,
+    #[value(hide = true)]
+    Moodle,
+    #[value(hide = true)]
+    Blackboard,
+    #[value(hide = true)]
+    Brightspace,
 }
 
 /// Prints the requested output.
@@ -119,11 +129,13 @@ pub(crate) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), E
             "--reveal-hidden applies only to the formats prairielearn and classroom50".into(),
         ));
     }
+    let kit = Kit::find()?;
+    let hidden = hidden_tests::among(&kit, &catalog()?.tests.iter().collect::<Vec<_>>())?;
     let _lock = Lock::for_reading(&arguments.out)?;
     let progress = Progress::exclusive("reading the results");
     let mut class = Class::read(&arguments.out, arguments.name.as_deref())?;
     if is_shown_at_once && !arguments.reveal_hidden {
-        let withheld: usize = class.exported.iter_mut().map(input::Graded::withhold_hidden).sum();
+        let withheld: usize = class.exported.iter_mut().map(|graded| graded.withhold_hidden(&hidden)).sum();
         if withheld > 0 {
             class.notes.push(
                 "note: reports of hidden seeds and hidden tests are withheld; see --reveal-hidden".into(),
@@ -148,22 +160,28 @@ pub(crate) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), E
     summary.totals = format!("{} exported, {scaled} scaled, {skipped} skipped", graded.len() - skipped);
     let mut scaling = Scaling { maximum: None, is_integral: matches!(arguments.format, Format::Classroom50) };
     let mut students = BTreeMap::new();
-    let mut left_out = BTreeSet::new();
+    let mut unreturned = BTreeMap::new();
     let output = match arguments.format {
         Format::Gradescope => pretty(&gradescope::results(&graded[0])),
         Format::Prairielearn => pretty(&prairielearn::results(&graded[0])),
         Format::Classroom50 => pretty(&classroom50::result(&graded[0], |name| std::env::var(name).ok())?),
         Format::Junit => junit::report(graded).into(),
         Format::Csv => csv::csv(graded, arguments.corrections).into(),
-        Format::Canvas => {
-            let filled = gradebook::filled(&arguments.gradebook, class.plan.clone(), graded, &mut summary)?;
+        Format::Canvas | Format::Moodle | Format::Blackboard | Format::Brightspace => {
+            let format = format!("{:?}", arguments.format).to_lowercase();
+            let request = Request {
+                arguments: &arguments.gradebook,
+                command: format!("cargo lab export {format} {}", quoted(&arguments.out)),
+                name: arguments.name.as_deref(),
+            };
+            let filled = gradebook::filled(&request, class.plan.clone(), graded, &mut summary)?;
             (scaling.maximum, students) = (Some(filled.maximum), filled.students);
-            left_out = filled.left_out;
+            unreturned = filled.unreturned;
             filled.table
         }
     };
     if let Some(file) = &arguments.feedback {
-        feedback::write(file, &arguments.out, &class, (&students, &left_out), scaling, &mut summary)?;
+        feedback::write(file, &arguments.out, &class, (&students, &unreturned), scaling, &mut summary)?;
     }
     Ok((output, summary.to_string()))
 }

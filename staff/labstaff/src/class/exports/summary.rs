@@ -17,8 +17,6 @@ pub(super) const ADVICE: &str = "To enter these, pass --names FILE, a CSV file w
     student (an ID, a login or an email address), or a roster of Classroom 50 or GitHub Classroom. An empty student \
     leaves a submission out. If the submissions are named after one column, pass --match TITLE.";
 
-pub(super) const ON_KEPT: &str = "To replace the grades that were kept, repeat the command with --replace.";
-
 /// The kinds of lines, in the order in which they are printed. Each line starts with its kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Topic {
@@ -36,15 +34,24 @@ pub(super) enum Topic {
     Unmatched,
 }
 
+#[derive(Debug)]
+struct Line {
+    text: String,
+    /// It is never wrapped, so that it can be copied.
+    command: Option<String>,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Summary {
-    lines: BTreeMap<Topic, Vec<String>>,
+    lines: BTreeMap<Topic, Vec<Line>>,
     /// The warnings about the class as a whole.
     warnings: Vec<String>,
     /// The submissions whose lateness is in the table of late days, or has been reported.
     known_lateness: BTreeSet<String>,
     /// The results that may be too low, each with the command that regrades it.
     reviews: Vec<String>,
+    /// True if a cell with an earlier score from these results was kept.
+    pub(super) has_outdated_cells: bool,
     /// The last line.
     pub(super) totals: String,
 }
@@ -105,7 +112,14 @@ impl Summary {
     }
 
     pub(super) fn extend(&mut self, topic: Topic, lines: impl IntoIterator<Item = String>) {
-        self.lines.entry(topic).or_default().extend(lines);
+        self.lines
+            .entry(topic)
+            .or_default()
+            .extend(lines.into_iter().map(|text| Line { text, command: None }));
+    }
+
+    pub(super) fn add_with_command(&mut self, topic: Topic, text: String, command: String) {
+        self.lines.entry(topic).or_default().push(Line { text, command: Some(command) });
     }
 
     pub(super) fn count(&self, topic: Topic) -> usize {
@@ -117,13 +131,18 @@ impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (topic, lines) in &self.lines {
             let topic = format!("{topic:?}").to_lowercase();
-            lines.iter().try_for_each(|line| writeln!(f, "{}", folded(&format!("{topic}: {line}"))))?;
+            for Line { text, command } in lines {
+                writeln!(f, "{}", folded(&format!("{topic}: {text}")))?;
+                if let Some(command) = command {
+                    writeln!(f, "    {command}")?;
+                }
+            }
         }
         if self.count(Topic::Unmatched) > 0 {
             writeln!(f, "{}", folded(ADVICE))?;
         }
-        if self.count(Topic::Kept) > 0 {
-            writeln!(f, "{}", folded(ON_KEPT))?;
+        if self.has_outdated_cells {
+            writeln!(f, "To update the earlier scores that were kept, repeat the command with --replace.")?;
         }
         self.reviews.iter().chain(&self.warnings).try_for_each(|warning| writeln!(f, "{warning}"))?;
         f.write_str(&self.totals)

@@ -4,7 +4,7 @@ use labgrading::Class;
 
 use crate::class::results_folder::details::{Details, TestDetails};
 use crate::class::scores::report::Report;
-use crate::class::verdicts::unscored::Score;
+use crate::class::verdicts::unscored::{Earns, Score};
 
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Reason<'a> {
@@ -12,6 +12,8 @@ pub(crate) enum Reason<'a> {
     /// The run reached a `todo!`, or the stage's `requires` is not met.
     Unfinished,
     Waived,
+    /// The test has no verdict, and the staff have given it no points.
+    Settled,
     /// The text of the violated rule.
     Violation(&'a str),
     /// The summary of a failure without a recorded rule, such as a crashed process.
@@ -33,6 +35,7 @@ impl Loss<'_> {
         match self.reason {
             Reason::NotRun => "Not run".into(),
             Reason::Waived => "Waived by the course staff".into(),
+            Reason::Settled => "No verdict; the course staff gave no points".into(),
             Reason::Unfinished => "Unfinished work".into(),
             Reason::Violation(rule) => format!("Violated: {rule}"),
             Reason::Failure(summary) => summary.into(),
@@ -48,7 +51,8 @@ pub(crate) fn losses<'a>(report: &'a Report, details: &'a Details) -> Vec<Loss<'
     for score in report.tests.iter().chain(report.stages.iter().filter(is_unlisted)) {
         let test = details.tests.iter().find(|test| test.id == score.id);
         let reason = match (score.class, test) {
-            (Some(Class::NotJudged), _) => continue,
+            _ if score.settled == Some(Earns::Zero) => Reason::Settled,
+            _ if score.settled.is_some() || score.is_unchecked() => continue,
             (Some(_), _) if report.corrections.is_waived(&score.id) => Reason::Waived,
             (Some(Class::NotStarted), _) => Reason::Unfinished,
             (Some(_), Some(test)) => {

@@ -163,7 +163,9 @@ fn failed_tests(loss: &Loss<'_>) -> Block {
         ]
     });
     let (titles, rows): (&[&str], _) = match loss.reason {
-        Reason::NotRun => (&["test", "points lost"], rows.map(|[id, .., lost]| vec![id, lost]).collect()),
+        Reason::NotRun | Reason::Settled => {
+            (&["test", "points lost"], rows.map(|[id, .., lost]| vec![id, lost]).collect())
+        }
         _ => (&["test", "what it checks", "seed", "points lost"], rows.map(Vec::from).collect()),
     };
     Block::Table { titles, rows, totals: Vec::new() }

@@ -121,6 +121,7 @@ fn the_deductions_equal_the_maximum_minus_the_grade() {
             percent_per_late_day: below(40),
             free_attempts: below(3),
             percent_per_attempt: below(40),
+            ..Policy::default()
         };
         let mut report = Report::deserialize(&result).unwrap();
         weights.apply(&mut report, Some(policy.credit)).unwrap();

@@ -51,7 +51,10 @@ fn row(report: &Report, test: &TestDetails) -> String {
         }
         Some(_) if report.corrections.is_waived(&test.id) => ("waived", points, String::new()),
         Some(Class::NotStarted) => ("not started", points, String::new()),
-        Some(Class::NotJudged) => ("not checked", "-".into(), "the servers use their own messages".into()),
+        Some(Class::NotJudged) => {
+            let points = if test.max_points == 0 { "-".into() } else { points };
+            ("not checked", points, "the servers use their own messages".into())
+        }
         Some(_) => {
             let seed = test.failed_seed.map(|seed| format!("seed {seed}: ")).unwrap_or_default();
             ("FAIL", points, seed + test.summary.as_deref().unwrap_or_default())

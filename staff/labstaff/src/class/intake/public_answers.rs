@@ -2,7 +2,6 @@
 //!
 //! A copy is reported only to the staff, so it is stored in the plan and never in a student's result.
 
-use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::fs;
 
@@ -16,7 +15,7 @@ use lablauncher::code::REFERENCE;
 use labrelease::student_kit::{self, ANSWERS};
 
 use super::submission::Submission;
-use crate::folder::{VARIANTS, entries, name_of};
+use crate::folder::{VARIANTS, entries_if_any, name_of};
 
 /// Files with fewer tokens, such as a list of modules, can be equal by chance.
 const TOKENS_MIN: usize = 100;
@@ -27,7 +26,7 @@ pub(crate) const REFERENCE_NAME: &str = "reference";
 /// The files of the reference, the model solution and each complete variant, by its name.
 pub(crate) fn designs(kit: &Kit) -> Result<BTreeMap<String, Vec<SourceFile>>, Error> {
     // A course may have deleted these folders.
-    let variants = entries(&kit.root().join(VARIANTS)).unwrap_or_default();
+    let variants = entries_if_any(&kit.root().join(VARIANTS))?;
     let folders = variants.into_iter().map(|folder| (name_of(&folder), folder));
     let folders = folders.chain([(REFERENCE_NAME.into(), kit.root().join(REFERENCE))]);
     let mut designs = BTreeMap::<_, Vec<_>>::new();
@@ -62,39 +61,43 @@ fn model_solution(kit: &Kit) -> Result<Vec<Vec<SourceFile>>, Error> {
 
 /// The path of each answer, by its tokens. They are read on first use.
 #[derive(Default)]
-pub(crate) struct Answers(OnceCell<BTreeMap<Vec<String>, String>>);
+pub(crate) struct Answers(Option<BTreeMap<Vec<String>, String>>);
 
 impl Answers {
     /// Maps each copied file to the answer that it equals. Only the labs of `tests` count, because a course may hand
     /// out the earlier ones.
     pub(crate) fn copies(
-        &self,
+        &mut self,
         kit: &Kit,
         submission: &Submission,
         tests: &[&Test],
-    ) -> BTreeMap<String, String> {
+    ) -> Result<BTreeMap<String, String>, Error> {
         let graded =
             Vec::from_iter(labs().iter().filter(|lab| tests.iter().any(|test| test.lab() == lab.id)));
         let files =
             submission.files.iter().filter(|file| graded.iter().any(|lab| is_of_lab(&file.path, lab)));
-        let copies = files.filter_map(|file| {
-            let tokens = tokens(&String::from_utf8_lossy(&file.content))?;
-            Some((file.path.clone(), self.0.get_or_init(|| index(kit)).get(&tokens)?.clone()))
-        });
-        copies.collect()
+        let mut copies = BTreeMap::new();
+        for file in files {
+            let Some(tokens) = tokens(&String::from_utf8_lossy(&file.content)) else { continue };
+            let answers = match &mut self.0 {
+                Some(answers) => answers,
+                unread => unread.insert(index(kit)?),
+            };
+            copies.extend(answers.get(&tokens).map(|answer| (file.path.clone(), answer.clone())));
+        }
+        Ok(copies)
     }
 }
 
-fn index(kit: &Kit) -> BTreeMap<Vec<String>, String> {
-    let files = designs(kit).unwrap_or_default().into_values().chain(model_solution(kit).unwrap_or_default());
-    let files = files.flatten();
-    let mut answers = BTreeMap::from_iter(files.filter_map(|file| Some((tokens(&file.text)?, file.path))));
+fn index(kit: &Kit) -> Result<BTreeMap<Vec<String>, String>, Error> {
+    let files = designs(kit)?.into_values().chain(model_solution(kit)?).flatten();
+    let mut answers: BTreeMap<_, _> =
+        files.filter_map(|file| Some((tokens(&file.text)?, file.path))).collect();
     // A course may provide an answer in place of a skeleton.
-    for provided in kit.files_of(&modules().collect()).iter().flatten().filter_map(|file| tokens(&file.text))
-    {
+    for provided in kit.files_of(&modules().collect())?.iter().filter_map(|file| tokens(&file.text)) {
         answers.remove(&provided);
     }
-    answers
+    Ok(answers)
 }
 
 /// The tokens of a file's finished items. These are sorted, because pasted answers can end up in any order.

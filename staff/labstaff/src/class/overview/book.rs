@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use labgrading::{Catalog, Hints, Test};
-use labrelease::student_kit::for_students;
+use labrelease::student_kit::{find_markers, for_students};
 
 use crate::folder::{entries, file_name};
 
@@ -29,7 +29,11 @@ impl<'a> Book<'a> {
     /// The book of the kit in `root`.
     pub(crate) fn open(catalog: &'a Catalog, root: Option<&Path>) -> Book<'a> {
         let files = root.and_then(|root| entries(&root.join("handouts/src")).ok()).unwrap_or_default();
-        let read = |file: &Path| String::from_utf8(for_students(&fs::read(file).ok()?).ok()?).ok();
+        // A page with a misspelled marker may still have its hidden text.
+        let read = |file: &Path| {
+            let released = for_students(&fs::read(file).ok()?).ok()?;
+            if find_markers(&released).is_empty() { String::from_utf8(released).ok() } else { None }
+        };
         let pages = files.iter().filter_map(|file| Some((file_name(file), read(file)?)));
         Book { catalog, hints: Hints::load().ok(), pages: pages.collect() }
     }

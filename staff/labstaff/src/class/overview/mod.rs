@@ -71,6 +71,7 @@ pub(super) fn count_statuses(reports: &[Report]) -> String {
         Status::NothingToGrade,
         Status::Skipped,
         Status::KitTrouble,
+        Status::Unchecked,
     ]
     .into_iter()
     .map(|status| (status, reports.iter().filter(|report| report.facts.status == status).count()))
@@ -140,7 +141,7 @@ impl<'a> Overview<'a> {
         let mut losses = losses(report, details);
         let is_built = losses.iter().all(|loss| loss.reason != Reason::NotRun);
         for loss in &mut losses {
-            let is_verdict = !matches!(loss.reason, Reason::NotRun | Reason::Waived);
+            let is_verdict = !matches!(loss.reason, Reason::NotRun | Reason::Waived | Reason::Settled);
             loss.tests.retain(|(score, _)| is_verdict && !self.suspect.contains(&*score.id));
         }
         let failures = losses.iter().flat_map(|loss| &loss.tests).map(|(score, _)| *score);
@@ -149,7 +150,16 @@ impl<'a> Overview<'a> {
             (self.position(score).0, test.map_or((u32::MAX, false), Test::task_order))
         };
         let Some(first) = failures.min_by_key(order) else {
-            let outcome = if is_built { PASSES } else { "a later lab does not compile" };
+            let lacks_verdict = |test: &Score| {
+                (test.settled.is_some() || !test.counts()) && !report.corrections.is_waived(&test.id)
+            };
+            let outcome = if !is_built {
+                "a later lab does not compile"
+            } else if report.tests.iter().any(lacks_verdict) {
+                "fails no test, but some have no verdict"
+            } else {
+                PASSES
+            };
             return self.others.entry(outcome).or_default().push(name.into());
         };
         let position = self.position(first);

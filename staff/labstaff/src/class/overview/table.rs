@@ -48,7 +48,9 @@ pub(crate) fn show(catalog: &Catalog, reports: &[Report], out: &Path) {
         let total = out_of(report.points, report.max_points);
         let word = match report.facts.status {
             Status::Graded
-                if report.points == Some(report.max_points) && report.earned() == report.points =>
+                if report.points == Some(report.max_points)
+                    && report.earned() == report.points
+                    && !report.is_scaled() =>
             {
                 painted(GOOD, "passed")
             }

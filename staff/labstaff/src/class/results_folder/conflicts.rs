@@ -15,7 +15,7 @@ use super::plan::Plan;
 use crate::class::decisions::Decisions;
 use crate::class::decisions::differences::differences;
 use crate::class::decisions::setting::Setting;
-use crate::folder::{entries, file_name};
+use crate::folder::{entries_if_any, file_name};
 use crate::stderr::{folded, near};
 
 /// Checks that no other command has recorded decisions in `out` since those of `plan` were read.
@@ -35,7 +35,7 @@ pub(crate) fn check(out: &Path, plan: &Plan, decided: &[Setting]) -> Result<Vec<
     let folder = out.join(DECISIONS);
     let listed: BTreeSet<&String> = plan.copies.iter().collect();
     let mut unlisted = BTreeMap::new();
-    for file in entries(&folder).unwrap_or_default() {
+    for file in entries_if_any(&folder)? {
         let name = file_name(&file);
         // A Mac may add files such as `._1-a.json`.
         if name.ends_with(".json") && !name.starts_with('.') && !listed.contains(&name) {

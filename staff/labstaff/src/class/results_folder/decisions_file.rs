@@ -58,7 +58,7 @@ impl Record {
             Err(error) => error.to_string(),
         };
         Err(Error::Usage(folded(&format!(
-            "cannot read {}: {why}.\nIt has the assignment's late days, weights and adjustments. Restore it, or move it \
+            "cannot read {}: {why}.\nIt has the assignment's late days and corrections. Restore it, or move it \
              away and pass them to `cargo lab collect` again.",
             near(file).display()
         ))))
@@ -113,7 +113,7 @@ impl Record {
         {
             let stages: Vec<&str> = stages.iter().map(String::as_str).collect();
             return Err(Error::Usage(folded(&format!(
-                "{DECISIONS}.json in the results folder has late days, weights or adjustments for other stages: \
+                "{DECISIONS}.json in the results folder has late days or corrections for other stages: \
                  {}.\nUse a new folder for each assignment.",
                 stages.join(" ")
             ))));

@@ -31,7 +31,7 @@ pub(crate) struct Details {
     pub(crate) pages: Vec<String>,
     /// The ID of one test for each cause of failure, most informative first.
     featured: Option<Vec<String>>,
-    /// The IDs of the tests that scored more in the previous result.
+    /// The IDs of the tests that passed in the previous result, and now fail.
     pub(crate) regressions: Vec<String>,
     pub(crate) unfinished: Unfinished,
 }
@@ -150,15 +150,20 @@ pub(super) fn copy_scores(report: &Report, tests: &mut Value) {
     for test in tests.as_array_mut().into_iter().flatten() {
         let Some(score) = test["id"].as_str().and_then(|id| report.test(id)) else { continue };
         (test["points"], test["max_points"]) = (score.points.into(), score.max_points.into());
-        if let Some(share) = score.share {
-            test["share"] = json!(share);
+        let Some(fields) = test.as_object_mut() else { continue };
+        for (field, value) in [("share", json!(score.share)), ("settled", json!(score.settled))] {
+            if value.is_null() {
+                fields.remove(field);
+            } else {
+                fields.insert(field.into(), value);
+            }
         }
     }
 }
 
 pub(crate) fn regressions(before: &Verdicts, now: &Verdicts) -> Vec<String> {
-    let earlier = |id: &str| before.test(id).and_then(|test| test.points);
-    let is_lost = |test: &&Score| earlier(&test.id) > test.points && test.points.is_some();
+    let has_failed = |test: &Score| test.points.is_some() && !test.has_passed() && !test.is_unchecked();
+    let is_lost = |test: &&Score| has_failed(test) && before.test(&test.id).is_some_and(Score::has_passed);
     now.tests.iter().filter(is_lost).map(|test| test.id.clone()).collect()
 }
 

@@ -17,14 +17,12 @@ use super::details;
 use super::plan::{PLAN, Plan, shard_files};
 use super::result_file::{self, ResultFile};
 use super::shard_tables;
+use super::summary_file::SUMMARY;
 use crate::class::feedback::{FEEDBACK, Scaling, feedback, transcript};
 use crate::class::overview;
 use crate::class::verdicts::control;
 use crate::class::verdicts::hidden_seeds::KEPT;
 use crate::folder::{entries, file_name};
-
-/// The name of the summary, without its extension.
-pub(crate) const SUMMARY: &str = "grades";
 
 /// The version marker of the summary.
 pub(super) const SUMMARY_SCHEMA: &str = "raftlab/class/1";

@@ -15,6 +15,7 @@ use lablauncher::code::students_codes;
 use laboutput::Folder;
 use serde::{Deserialize, Serialize};
 
+use super::earlier_scores::EarlierScores;
 use crate::class::decisions::Decisions;
 use crate::class::decisions::weights::Weights;
 use crate::class::intake::submission::Submission;
@@ -70,6 +71,8 @@ pub(crate) struct Plan {
     /// The grades that still have to be compared with their students' new ones, once the class is complete.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) former: Vec<Former>,
+    #[serde(default, skip_serializing_if = "EarlierScores::is_empty")]
+    pub(crate) earlier_scores: EarlierScores,
 }
 
 /// A student's grade for a submission that has been replaced or removed.
@@ -181,10 +184,9 @@ impl Plan {
         if self.submissions.iter().any(|submission| submission == name) {
             return Ok(name.to_owned());
         }
-        let (row, authors) = (vec![name.to_owned()], self.authors());
-        let person = Roster::read(&["name".into()], [(0, &row)].into_iter(), None).unwrap_or_default();
-        let fits = |author: &&Author| person.find(std::slice::from_ref(author))[0].is_ok();
-        let fitting: Vec<&String> = authors.iter().filter(fits).map(|author| &author.submission).collect();
+        let authors = self.authors();
+        let named = authors.iter().filter(|author| is_called(author, name));
+        let fitting: Vec<&String> = named.map(|author| &author.submission).collect();
         let why = match fitting[..] {
             [submission] => return Ok(submission.clone()),
             [] => {
@@ -240,6 +242,13 @@ impl Plan {
     pub(crate) fn shard_of(&self, place: usize) -> Shard {
         Shard { number: place % self.shards + 1, of: self.shards }
     }
+}
+
+/// True if `name` is the author's name, or one of their IDs.
+pub(crate) fn is_called(author: &Author, name: &str) -> bool {
+    let row = vec![name.to_owned()];
+    let person = Roster::read(&["name".into()], [(0, &row)].into_iter(), None).unwrap_or_default();
+    person.find(std::slice::from_ref(author))[0].is_ok()
 }
 
 /// The names of the files `class-N.EXTENSION` in the folder `out`, which shard N has written.

@@ -49,9 +49,11 @@ impl ResultFile {
     pub(crate) fn unscored(&self) -> Unscored {
         let credit = self.shown.deduction.policy.map(|policy| policy.credit);
         let mut facts = self.shown.facts.clone();
-        // The file shows `graded` while a decision settles the fault.
-        if !self.verdicts.kit_faults().is_empty() {
+        // The status that the file shows depends on decisions. Verdicts lack their points only after a kit error.
+        if facts.status != Status::Skipped && self.verdicts.tests.iter().any(|test| test.points.is_none()) {
             facts.status = Status::KitTrouble;
+        } else if facts.status == Status::Unchecked {
+            facts.status = Status::Graded;
         }
         Unscored { facts, verdicts: self.verdicts.clone(), credit }
     }

@@ -18,10 +18,10 @@ use serde_json::{Value, json};
 
 use super::decisions_file::Record;
 use super::details::{self, Details};
-use super::ownership::{self, SUMMARY, SUMMARY_SCHEMA};
+use super::ownership::{self, SUMMARY_SCHEMA};
 use super::plan::Plan;
 use super::result_file::{self, ResultFile};
-use super::summary_file::Summarized;
+use super::summary_file::{SUMMARY, Summarized};
 use super::{changes, conflicts, shard_tables};
 use crate::class::decisions::Decisions;
 use crate::class::feedback::{Document, Scaling, feedback, transcript};
@@ -109,8 +109,7 @@ pub(crate) fn read_all<T>(
 }
 
 /// Records the decisions of a complete class, renders its `reports`, and sets aside the results that have no submission.
-/// Then writes the summary, which marks the folder as complete. `summarized` is the last one, and `settled` are the
-/// copies of the decisions that these supersede.
+/// Then writes the summary, which marks the folder as complete. `summarized` is the last one.
 pub(crate) fn conclude(
     out: &Folder,
     plan: &mut Plan,
@@ -118,6 +117,7 @@ pub(crate) fn conclude(
     book: &Book<'_>,
     reports: &[Report],
 ) -> Result<(), Error> {
+    plan.earlier_scores.add(summarized, &plan.submitters, reports);
     changes::compare(summarized, plan, reports);
     prepare(out, false)?;
     plan.remember_students();
@@ -145,7 +145,8 @@ pub(crate) fn conclude(
         say(&warning);
     }
     changes::conclude(out, plan, reports)?;
-    let findings = [warnings(out.path(), plan, reports), copies(plan)].concat();
+    let findings =
+        [reviews(out.path(), plan, reports), warnings(out.path(), plan, reports), copies(plan)].concat();
     out.write(overview::PAGE, overview.html(reports, &findings))?;
     out.write(overview::PROJECTOR_PAGE, overview.projector_html(reports))?;
     out.write(&format!("{SUMMARY}.json"), format!("{:#}\n", summary(reports, plan)))?;
@@ -174,6 +175,12 @@ fn compare_seeds<'a>(
     None
 }
 
+/// The results that the staff should look at, each with its remedy.
+fn reviews(out: &Path, plan: &Plan, reports: &[Report]) -> Vec<String> {
+    let named = plan.submissions.iter().zip(reports);
+    named.flat_map(|(name, report)| doubts::notes(plan, out, name, report)).collect()
+}
+
 /// The warnings about the class as a whole.
 pub(crate) fn warnings(out: &Path, plan: &Plan, reports: &[Report]) -> Vec<String> {
     let Decisions { adjustments, adjusted_work, .. } = &plan.decisions;
@@ -186,6 +193,7 @@ pub(crate) fn warnings(out: &Path, plan: &Plan, reports: &[Report]) -> Vec<Strin
             plan.weights().describe()
         )));
     }
+    warnings.extend(doubts::scaled(reports));
     warnings.extend(unstarted::warning(plan, reports));
     warnings.extend(unstarted::provided(plan));
     warnings.extend(Control::of_class(out, plan).warnings(out, reports));
@@ -219,9 +227,10 @@ pub(crate) fn unplanned(out: &Path, plan: &Plan) -> Result<Vec<String>, Error> {
     let planned: BTreeSet<_> = plan.submissions.iter().map(real).collect::<Result<_, _>>()?;
     let mut names = Vec::new();
     for name in result_file::names(out) {
-        // A result under another name is a copy that someone has made.
+        let has_transcript = || out.join(format!("{name}.txt")).is_file();
+        // A result under another name is a copy that someone has made. One that is damaged must not be overlooked.
         if !planned.contains(&real(&name)?)
-            && read(out, &name).is_some_and(|report| report.facts.name == name)
+            && read(out, &name).map_or_else(has_transcript, |report| report.facts.name == name)
         {
             names.push(name);
         }
@@ -259,10 +268,7 @@ pub(crate) fn print(
     } else {
         table::show(catalog, reports, out);
     }
-    for (name, report) in plan.submissions.iter().zip(reports) {
-        doubts::notes(plan, out, name, report).iter().for_each(|note| say(&format!("\n{note}")));
-    }
-    for finding in copies(plan) {
+    for finding in [reviews(out, plan, reports), copies(plan)].concat() {
         say(&format!("\n{finding}"));
     }
     plan.notice().map(folded).into_iter().chain(warnings(out, plan, reports)).for_each(|text| say(&text));
@@ -400,6 +406,7 @@ fn summary(reports: &[Report], plan: &Plan) -> Value {
         "nothing_to_grade": count(Status::NothingToGrade),
         "skipped": count(Status::Skipped),
         "kit_trouble": count(Status::KitTrouble),
+        "unchecked": count(Status::Unchecked),
         "submissions": reports,
     })
 }

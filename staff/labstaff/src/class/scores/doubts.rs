@@ -5,13 +5,16 @@ use std::path::Path;
 use labgrading::Class;
 use laboutput::{quoted, quoted_word};
 
-use super::report::Report;
+use super::report::{Report, count_tests};
 use crate::class::intake::branches;
 use crate::class::results_folder::plan::{EVERYTHING, Plan};
 use crate::class::verdicts::build_doubt::{BuildDoubt, newer};
 use crate::class::verdicts::hidden_seeds::KEPT;
 use crate::class::verdicts::outcome::Status;
 use crate::stderr::{folded, near, shortened};
+
+/// A review names at most this many tests without a verdict.
+const TESTS_NAMED: usize = 20;
 
 /// One paragraph for each reason to review the submission `name`, with the command that regrades it.
 pub(crate) fn notes(plan: &Plan, out: &Path, name: &str, report: &Report) -> Vec<String> {
@@ -25,21 +28,8 @@ pub(crate) fn notes(plan: &Plan, out: &Path, name: &str, report: &Report) -> Vec
     };
     if report.facts.status == Status::Skipped {
         add(format!("skipped: {}:", report.facts.note), regrade.in_place("cargo"));
-    } else if report.facts.status == Status::KitTrouble {
-        let faults: Vec<&str> =
-            report.tests.iter().filter(|test| test.is_kit_fault()).map(|test| &*test.id).collect();
-        if faults.is_empty() {
-            add("the machine or the kit failed. To grade it again, run:".into(), regrade.in_place("cargo"));
-        } else {
-            add(
-                format!(
-                    "the kit fails in {}, each time. With an adjustment for this student, even of 0, such a test \
-                     earns nothing, and the others count. Or waive it for the whole class:",
-                    shortened(&faults)
-                ),
-                regrade.with_waivers(&faults),
-            );
-        }
+    } else if report.facts.status.awaits_decision() {
+        add(without_verdict(plan, name, report), regrade.settlement(report.facts.status));
     } else if !report.facts.other_versions.is_empty()
         && report.tests.iter().any(|test| test.points < Some(test.max_points))
     {
@@ -103,6 +93,48 @@ pub(crate) fn notes(plan: &Plan, out: &Path, name: &str, report: &Report) -> Vec
     notes
 }
 
+/// A line for each grade that is out of fewer points than the rest of the class has.
+pub(crate) fn scaled(reports: &[Report]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for report in reports.iter().filter(|report| report.is_scaled()) {
+        lines.push(folded(&format!(
+            "scaled: {} has {}, which exports scale to {} points: {}",
+            report.facts.name,
+            report.out_of(),
+            report.full_points(),
+            report.describe_excluded().unwrap_or_default()
+        )));
+    }
+    lines
+}
+
+/// Names the tests that keep a submission from having a score, and says why.
+fn without_verdict(plan: &Plan, name: &str, report: &Report) -> String {
+    let tests = report.undecided();
+    let ids: Vec<&str> = tests.iter().take(TESTS_NAMED).map(|test| test.id.as_str()).collect();
+    let mut named = ids.join(", ");
+    if tests.len() > ids.len() {
+        named += &format!(" and {} more", tests.len() - ids.len());
+    }
+    let cause = match tests.iter().filter(|test| test.is_unchecked()).count() {
+        0 => "the kit or the machine failed",
+        unchecked if unchecked == tests.len() => "its servers use their own messages",
+        _ => "its servers use their own messages, and the kit or the machine failed too",
+    };
+    let mut text =
+        format!("no score, because {cause}. No verdict for {}: {named}.", count_tests(tests.len()));
+    let others = report.tests.iter().filter(|test| test.points.is_some());
+    let maximum: u32 = others.clone().map(|test| test.max_points).sum();
+    if maximum > 0 {
+        let earned: u32 = others.filter_map(|test| test.points).sum();
+        text += &format!(" The other tests give {earned} of {maximum} points, before any penalty.");
+    }
+    if plan.decisions.settlements.has(name) {
+        text += " Your earlier decision was for other files or other tests.";
+    }
+    text + &format!(" Read {name}.txt, and decide what the tests without a verdict earn:")
+}
+
 /// The commands that regrade one submission, on the seeds of its class.
 struct Regrade<'a> {
     plan: &'a Plan,
@@ -121,9 +153,21 @@ impl Regrade<'_> {
         )
     }
 
-    fn with_waivers(&self, tests: &[&str]) -> String {
-        let weights: String = tests.iter().map(|test| format!(" --weight {test}=full")).collect();
-        format!("    cargo lab collect {}{weights}", quoted(self.out))
+    fn settlement(&self, status: Status) -> String {
+        let choice = quoted_word(&format!("{}=CHOICE", self.name));
+        let other_way = match status {
+            Status::KitTrouble => {
+                format!("If the machine was the cause, grade it again instead:\n{}", self.in_place("cargo"))
+            }
+            _ => "To exclude such tests for everyone, put own_messages = \"welcome\" into the\n  \
+                  catalogue's policy, and pass --update-policy instead."
+                .into(),
+        };
+        format!(
+            "    cargo lab collect {} --settle={choice}\n  \
+             CHOICE is zero, full, or excluded, which scales the score of the others.\n  {other_way}",
+            quoted(self.out)
+        )
     }
 
     /// Results with other options cannot share a folder.

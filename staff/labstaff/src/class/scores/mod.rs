@@ -1,4 +1,4 @@
-//! Computes grades, in this order: weights, penalties, adjustments, and an export's scaling.
+//! Computes grades, in this order: settlements, weights, penalties, adjustments, and an export's scaling.
 //!
 //! `scoring.rs` does that, and `report.rs` is its output. `doubts.rs` and `unstarted.rs` find grades that the staff should look at.
 
@@ -7,4 +7,5 @@ pub(crate) mod deduction;
 pub(crate) mod doubts;
 pub(crate) mod report;
 pub(crate) mod scoring;
+mod settling;
 pub(crate) mod unstarted;

@@ -8,7 +8,7 @@ use super::deduction::{Deduction, penalty};
 use crate::class::intake::files::Moved;
 use crate::class::verdicts::facts::{Facts, Left};
 use crate::class::verdicts::outcome::Status;
-use crate::class::verdicts::unscored::{Score, Unscored, Verdicts};
+use crate::class::verdicts::unscored::{Earns, Score, Unscored, Verdicts};
 use crate::stderr::shortened;
 
 /// The summary's entry for one submission.
@@ -16,7 +16,7 @@ use crate::stderr::shortened;
 pub(crate) struct Report {
     #[serde(flatten)]
     pub(crate) facts: Facts,
-    /// The grade, from which every screen and export derives. `None` if it was skipped, or if the kit failed and no decision settles that.
+    /// The grade, from which every screen and export derives. `None` if it was skipped, or if a test has neither a verdict nor a decision.
     pub(crate) points: Option<u32>,
     #[serde(flatten)]
     pub(crate) deduction: Deduction,
@@ -83,6 +83,37 @@ impl Report {
         self.max_points + self.not_judged.points
     }
 
+    /// True if the grade is out of fewer points than the rest of the class has.
+    pub(crate) fn is_scaled(&self) -> bool {
+        self.has_score() && self.not_judged.points > 0
+    }
+
+    /// The tests that keep the submission from having a score.
+    pub(crate) fn undecided(&self) -> Vec<&Score> {
+        self.tests
+            .iter()
+            .filter(|test| self.facts.status.awaits_decision() && test.points.is_none())
+            .collect()
+    }
+
+    /// Says how many tests have no place in the maximum, and why. It names no test, because some are hidden.
+    pub(crate) fn describe_excluded(&self) -> Option<String> {
+        if self.tests.iter().all(|test| test.counts() || test.is_unchecked()) {
+            return self.not_judged.describe();
+        }
+        let NotJudged { tests, points } = self.not_judged;
+        Some(format!("the maximum excludes {} without a verdict, worth {points}", count_tests(tests)))
+    }
+
+    /// Says what a settlement has given to tests that count. It names no test either.
+    pub(crate) fn describe_settled(&self) -> Option<String> {
+        let is_settled =
+            |test: &&Score| test.settled.is_some() && test.counts() && !self.corrections.is_waived(&test.id);
+        let settled: Vec<&Score> = self.tests.iter().filter(is_settled).collect();
+        let points = if settled.first()?.settled == Some(Earns::Full) { "full" } else { "no" };
+        Some(format!("the staff gave {points} points for {} without a verdict", count_tests(settled.len())))
+    }
+
     /// The status and the note.
     pub(crate) fn describe(&self) -> String {
         format!("{}{}", self.facts.status.describe(), self.remarks())
@@ -118,14 +149,13 @@ impl Report {
         let corrections = self.corrections.describe();
         let failures = self.tests.iter().filter_map(|test| Some((&*test.id, test.class?)));
         let note = self.corrections.shown_note(&self.facts.note, failures);
-        let notes: Vec<&str> = [&*note, &*self.deduction.taken_off, &corrections]
+        let settled = self.describe_settled().unwrap_or_default();
+        let excluded = self.describe_excluded().unwrap_or_default();
+        let notes: Vec<&str> = [&*note, &*self.deduction.taken_off, &corrections, &settled, &excluded]
             .into_iter()
             .filter(|note| !note.is_empty())
             .collect();
         let mut remarks = if notes.is_empty() { String::new() } else { format!(": {}", notes.join("; ")) };
-        if let Some(said) = self.not_judged.describe() {
-            remarks.push_str(&format!("; {said}"));
-        }
         if !self.facts.look_at.is_empty() {
             let lines: Vec<String> = self
                 .facts
@@ -145,6 +175,10 @@ impl Report {
         }
         remarks
     }
+}
+
+pub(crate) fn count_tests(count: usize) -> String {
+    format!("{count} {}", if count == 1 { "test" } else { "tests" })
 }
 
 /// Converts a grade to a scale that ends at `maximum`, rounded to two decimals.

@@ -3,17 +3,22 @@
 use std::collections::BTreeMap;
 
 use lab::Error;
-use labgrading::Policy;
+use labgrading::{OwnMessages, Policy};
 
 use super::corrections::Adjustment;
 use super::deduction::{Deduction, HandedIn};
 use super::report::Report;
+use super::settling::{Decision, settle};
+use crate::class::decisions::settlements::Settlements;
 use crate::class::decisions::weights::Weights;
 use crate::class::results_folder::plan::Plan;
-use crate::class::verdicts::unscored::Unscored;
+use crate::class::verdicts::unscored::{Earns, Score, Unscored};
 
 /// The decisions of a plan, matched to its submissions.
 pub(crate) struct Scoring {
+    /// The tests' points in the catalogue. Older releases did not record them.
+    points: BTreeMap<String, u32>,
+    settlements: Settlements,
     weights: Weights,
     penalties: Penalties,
     adjustments: BTreeMap<String, Vec<Adjustment>>,
@@ -36,6 +41,8 @@ impl Scoring {
             None => Penalties::Released(plan.decisions.released_penalties.clone()),
         };
         Ok(Scoring {
+            points: plan.assignment.as_ref().map(|all| all.points.clone()).unwrap_or_default(),
+            settlements: plan.decisions.settlements.clone(),
             weights: plan.weights(),
             penalties,
             adjustments: plan.decisions.adjustments.of(&authors)?,
@@ -55,13 +62,25 @@ impl Scoring {
             }
             Penalties::Released(deductions) => deductions.get(name).cloned().unwrap_or_default(),
         };
-        let faults = unscored.verdicts.kit_faults();
-        let is_settled =
-            self.adjustments.contains_key(name) || faults.iter().all(|test| self.weights.waives(test));
-        let mut report = match !faults.is_empty() && is_settled {
-            true => Report::of(&unscored.despite_kit_faults(), deduction),
-            false => Report::of(unscored, deduction),
+        let settlement = self.settlements.of(name, &unscored.facts);
+        let welcomes = matches!(&self.penalties, Penalties::Policy(policy, _) if policy.own_messages == OwnMessages::Welcome);
+        let decide = |test: &Score| {
+            if let Some(points) = self.weights.given_to_everyone(&test.id) {
+                return Some(Decision::Settled(points, Earns::Full));
+            }
+            if self.weights.waives(&test.id) {
+                return Some(Decision::Void);
+            }
+            if let Some(settlement) = settlement
+                && let Some(recorded) = settlement.tests.get(&test.id)
+            {
+                let points = self.points.get(&test.id).unwrap_or(recorded);
+                return Some(Decision::Settled(*points, settlement.earns));
+            }
+            // Without any verdict, there is no score to scale.
+            (welcomes && test.is_unchecked() && unscored.verdicts.max_points > 0).then_some(Decision::Void)
         };
+        let mut report = Report::of(&settle(unscored, decide), deduction);
         self.weights.apply(&mut report, unscored.credit)?;
         report.adjust(self.adjustments.get(name).cloned().unwrap_or_default());
         Ok(report)

@@ -30,9 +30,14 @@ pub(super) fn files(course: &Course) -> BTreeMap<String, String> {
     paths.map(|path| (path.display().to_string(), fs::read_to_string(path).unwrap())).collect()
 }
 
-/// Like [`files`], without the history of the decisions.
+/// Like [`files`], without the history of the decisions and of the scores.
 fn results(course: &Course) -> BTreeMap<String, String> {
-    files(course).into_iter().filter(|(path, _)| !path.contains("class-decisions")).collect()
+    let mut files = files(course);
+    files.retain(|path, _| !path.contains("class-decisions"));
+    let plan = Plan::read(&course.path("out")).unwrap().unwrap();
+    let plan = Plan { earlier_scores: Default::default(), ..plan };
+    files.insert(course.path("out").join("class.json").display().to_string(), plan.text());
+    files
 }
 
 #[test]

@@ -18,7 +18,7 @@ use crate::class::scores::report::Report;
 use crate::class::verdicts::control::{Request, Run, Verdict};
 use crate::class::verdicts::grader::Grading;
 use crate::class::verdicts::outcome::{Status, SubmissionOutcome};
-use crate::class::verdicts::unscored::Unscored;
+use crate::class::verdicts::unscored::{Score, Unscored, sum};
 
 /// A folder with the submissions in `class`, the results in `out`, and `gradebook.csv`.
 pub(super) struct Course {
@@ -209,13 +209,33 @@ impl Grading for FakeGrader<'_> {
                     .sum();
             }
         }
-        // The file `kit-fault` names a submission, and a test in which the kit fails.
-        let fault = std::fs::read_to_string(self.course.path("kit-fault")).unwrap_or_default();
+        // Each of these files names a submission, and then the tests that cannot check it, or in which the kit fails.
+        let [unchecked, fault] = ["unchecked", "kit-fault"]
+            .map(|file| std::fs::read_to_string(self.course.path(file)).unwrap_or_default());
+        for id in unchecked.strip_prefix(name).unwrap_or_default().split_whitespace() {
+            let verdicts = &mut unscored.verdicts;
+            let test = verdicts.tests.iter_mut().find(|test| test.id == id).unwrap();
+            verdicts.not_judged.tests += 1;
+            verdicts.not_judged.points += test.max_points;
+            verdicts.max_points -= test.max_points;
+            *test = Score {
+                id: id.into(),
+                points: Some(0),
+                passed: Some(false),
+                class: Some(Class::NotJudged),
+                ..Score::default()
+            };
+            for stage in &mut verdicts.stages {
+                *stage = sum(&stage.id, &verdicts.tests).unwrap();
+            }
+        }
         if let Some(id) = fault.strip_prefix(name) {
             unscored.facts.status = Status::KitTrouble;
             for test in &mut unscored.verdicts.tests {
                 test.points = None;
-                if test.id == id.trim() {
+                if id.trim().is_empty() {
+                    (test.passed, test.class) = (None, None);
+                } else if test.id == id.trim() {
                     test.passed = Some(false);
                     test.class = Some(Class::KitFault);
                 }

@@ -52,3 +52,39 @@ fn a_later_penalty_gives_the_same_files_as_a_regrade() {
 fn git_ignores_the_tables_that_the_manual_creates() {
     assert!(String::from_utf8_lossy(&kit_file(".gitignore")).lines().any(|line| line == "/*.csv"));
 }
+
+#[test]
+fn in_a_script_only_refuses_a_changed_kit_before_it_writes() {
+    let mut course = super::corrections::course();
+    course.grade("2a").unwrap();
+    let before = super::corrections::files(&course);
+    course.catalog.tests[0].points += 1;
+    assert_refused(course.grade("2a --only Bo+Beta"), "the kit has changed");
+    assert_eq!(super::corrections::files(&course), before);
+}
+
+#[test]
+fn a_test_that_is_worth_less_has_not_stopped_passing() {
+    let mut course = super::corrections::course();
+    for points in [2, 1] {
+        course.catalog.tests[0].points = points;
+        course.grade("2a").unwrap();
+    }
+    let page = std::fs::read_to_string(course.path("out/alphaada_101_9001/index.html")).unwrap();
+    assert!(!page.contains("passed last time"), "{page}");
+}
+
+#[test]
+fn a_damaged_summary_or_control_is_not_taken_for_none() {
+    let course = super::corrections::course();
+    course.grade("2a").unwrap();
+    course.write("out/class-1.control", "{");
+    let (_, summary) = course.export("csv", "").unwrap();
+    assert!(summary.contains("no control") && summary.contains("class-1.control"), "{summary}");
+    course.write("out/grades.json", "{");
+    assert_refused(course.grade("2a"), "the grades that you saw last");
+    assert_refused(course.collect(None), "the grades that you saw last");
+    assert_refused(course.export("csv", "Bo+Beta"), "the grades that you saw last");
+    std::fs::remove_file(course.path("out/grades.json")).unwrap();
+    assert_eq!(course.collect(None).unwrap().len(), 2);
+}

@@ -3,8 +3,8 @@
 //! Each shard stores its runs in a file of its own. They never change a grade or an exit code.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::path::Path;
+use std::{fs, io};
 
 use clap::ValueEnum;
 use lab::Error;
@@ -93,7 +93,7 @@ pub(crate) fn requests<'a>(
     let mut requests = Vec::new();
     for &test in tests {
         let mut scores = reports.iter().filter_map(|report| report.test(&test.id));
-        if scope == Scope::All || scores.any(|score| score.is_judged() && score.class.is_some()) {
+        if scope == Scope::All || scores.any(|score| !score.is_unchecked() && score.class.is_some()) {
             // A seed gives each design another run, so a faulty test may fail the reference on any other seed.
             requests.extend(all_seeds(test).into_iter().map(|seeds| Request { test, seeds }));
         }
@@ -140,7 +140,7 @@ impl Control {
     ///
     /// # Errors
     ///
-    /// Only if the user interrupts it.
+    /// If the reference cannot be read, or if the user interrupts it.
     pub(crate) fn perform(
         (kit, code): (&Kit, Code),
         (out, plan): (&Path, &Plan),
@@ -148,7 +148,7 @@ impl Control {
         mut requests: Vec<Request<'_>>,
         run_reference: impl FnOnce(&Overlay, Vec<Request<'_>>) -> Result<Vec<Run>, Error>,
     ) -> Result<Control, Error> {
-        let reference = reference::in_place_of(kit, code);
+        let reference = reference::in_place_of(kit, code)?;
         let mut control = Control {
             schema: SCHEMA.into(),
             tests: tests_hash(plan).into(),
@@ -159,8 +159,9 @@ impl Control {
             .unwrap_or_default()
             .into_iter()
             .filter(|file| file.extension() == Some(EXTENSION.as_ref()));
-        let stored =
-            files.filter_map(|file| read(&file, plan)).filter(|stored| stored.reference == control.reference);
+        let stored = files
+            .filter_map(|file| read(&file, plan).ok()?)
+            .filter(|stored| stored.reference == control.reference);
         let mut known = BTreeMap::from_iter(
             stored.flat_map(|stored| stored.runs).map(|run| ((run.test.clone(), run.seeds), run)),
         );
@@ -213,9 +214,19 @@ impl Control {
     /// Merges the controls of all shards.
     pub(crate) fn of_class(out: &Path, plan: &Plan) -> Control {
         let mut merged = Control::default();
-        for shard in (1..=plan.shards).filter_map(|shard| read(&out.join(file_name(shard)), plan)) {
-            merged.runs.extend(shard.runs);
-            merged.obstacle = merged.obstacle.or(shard.obstacle);
+        for name in (1..=plan.shards).map(file_name) {
+            match read(&out.join(&name), plan) {
+                Ok(Some(shard)) => {
+                    merged.runs.extend(shard.runs);
+                    merged.obstacle = merged.obstacle.or(shard.obstacle);
+                }
+                Ok(None) => {}
+                Err(error) => {
+                    merged.obstacle = Some(format!(
+                        "has its results in {name}, which cannot be read: {error}. Repeat `cargo lab grade`"
+                    ));
+                }
+            }
         }
         merged
     }
@@ -281,8 +292,11 @@ fn tests_hash(plan: &Plan) -> &str {
     plan.assignment.as_ref().map_or("", |assignment| &assignment.tests_hash)
 }
 
-/// The control in `file`, if it is for the plan's tests.
-fn read(file: &Path, plan: &Plan) -> Option<Control> {
-    let control: Control = serde_json::from_slice(&fs::read(file).ok()?).ok()?;
-    (control.schema == SCHEMA && control.tests == tests_hash(plan)).then_some(control)
+/// The control in `file`, if there is one for the plan's tests.
+fn read(file: &Path, plan: &Plan) -> io::Result<Option<Control>> {
+    if !file.try_exists()? {
+        return Ok(None);
+    }
+    let control: Control = serde_json::from_slice(&fs::read(file)?)?;
+    Ok((control.schema == SCHEMA && control.tests == tests_hash(plan)).then_some(control))
 }

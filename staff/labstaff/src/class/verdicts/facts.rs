@@ -3,7 +3,9 @@
 use lab::commands::submit::File;
 use lab::lint;
 use lab::students::SourceFile;
+use labgrading::bytes_hash;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use super::build_doubt::BuildDoubt;
 use super::note::{fault_in, note};
@@ -126,6 +128,12 @@ impl Facts {
         };
         facts.annotate(submission);
         facts
+    }
+
+    /// A hash of the graded files alone, which stays the same when the kit changes.
+    pub(crate) fn files_hash(&self) -> String {
+        let files: Vec<_> = self.files.iter().map(|file| (&file.path, &file.hash)).collect();
+        bytes_hash(json!(files).to_string().as_bytes())
     }
 
     /// Records the facts about a submission that can change without affecting its grade.

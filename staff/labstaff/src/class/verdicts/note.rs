@@ -25,6 +25,9 @@ pub(crate) fn note(submission: &Submission, outcome: &SubmissionOutcome) -> Stri
     match outcome {
         SubmissionOutcome::Graded { grades, not_built, changed, .. } => {
             let mut note = match fault_in(grades) {
+                Some(grade) if !grade.has_verdict() => {
+                    format!("{} has no verdict, because its process died at random", grade.test.id)
+                }
                 Some(grade) => format!("{} failed because of a fault in the kit itself", grade.test.id),
                 None if submission.lacks_raft() && has_unwritten_raft(grades) => {
                     "no raft.rs was handed in; --raft reference grades the service alone".into()

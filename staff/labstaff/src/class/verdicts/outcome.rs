@@ -55,13 +55,21 @@ pub(crate) enum Status {
     NothingToGrade,
     /// It is unclear which files to grade.
     Skipped,
+    /// The kit or the machine has left tests without a verdict, and no decision settles them.
     KitTrouble,
+    /// Likewise, because of the submission's own messages. Only scoring gives this status.
+    Unchecked,
 }
 
 impl Status {
     /// False if exports give the submission no score.
     pub(crate) fn has_score(self) -> bool {
         matches!(self, Status::Graded | Status::DoesNotCompile | Status::NotAllowed)
+    }
+
+    /// True if the submission gets a score once the staff decide what its tests without a verdict earn.
+    pub(crate) fn awaits_decision(self) -> bool {
+        matches!(self, Status::KitTrouble | Status::Unchecked)
     }
 
     pub(crate) fn describe(self) -> &'static str {
@@ -72,6 +80,7 @@ impl Status {
             Status::NothingToGrade => "nothing to grade",
             Status::Skipped => "skipped",
             Status::KitTrouble => "kit error",
+            Status::Unchecked => "not checked",
         }
     }
 }

@@ -44,7 +44,7 @@ pub(crate) fn build(
     }
     let tree = WorkTree::of(kit, &discover::left_out(kit, code, path, path))?;
     let plan = Plan::default();
-    let grader = Grader::new(catalog, kit, tree, tests, code, &plan, Secret::default())
+    let grader = Grader::new(catalog, kit, tree, tests, code, &plan, Secret::default())?
         .permitting(Permission { without: &[], allows_unsandboxed });
     let suffix = format!("{} --submission {}", code.suffix, quoted(path));
     grader.binaries(&submission, &suffix)

@@ -11,11 +11,11 @@ use lablauncher::code::reference_of;
 use labworktree::{Overlay, below, readable};
 
 /// The reference for the labs that students write. It is empty if the course has deleted it.
-pub(crate) fn in_place_of(kit: &Kit, code: Code) -> Overlay {
+pub(crate) fn in_place_of(kit: &Kit, code: Code) -> Result<Overlay, Error> {
     let is_written =
         |lab: &&Lab| code.given_for(lab).is_none() && kit.root().join(reference_of(lab)).is_dir();
     let written: Vec<&Lab> = labs().iter().filter(is_written).collect();
-    as_students(kit, Overlay::default(), &written).unwrap_or_default()
+    as_students(kit, Overlay::default(), &written)
 }
 
 /// An overlay that replaces the student's files with the reference for some labs, with `changed` applied.
@@ -31,6 +31,10 @@ pub fn as_students(kit: &Kit, changed: Overlay, labs: &[&Lab]) -> Result<Overlay
         }
         for entry in below(&from) {
             let path = readable(entry)?.into_path();
+            // An editor's lock is a link to nothing.
+            if !path.is_file() {
+                continue;
+            }
             let name = path.strip_prefix(kit.root()).expect("it is in the kit").to_owned();
             let own = || fs::read(&path).map_err(|error| Error::file("read", &path, &error));
             let content = match changed.files.iter().find(|(changed, _)| *changed == name) {

@@ -24,7 +24,7 @@ pub(crate) struct Verdicts {
     pub(crate) stages: Vec<Score>,
     /// The maximum points across all applicable tests.
     pub(crate) max_points: u32,
-    /// The tests that do not apply, because the servers use their own message types.
+    /// The tests that have no place in the maximum.
     pub(crate) not_judged: NotJudged,
 }
 
@@ -44,6 +44,37 @@ pub(crate) struct Score {
     /// For a failed test with partial credit: how many seeds passed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) share: Option<Share>,
+    /// For a test without a verdict: what a decision gives it. The stored verdicts never have this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) settled: Option<Earns>,
+}
+
+/// What a test without a verdict earns.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Earns {
+    Zero,
+    Full,
+    /// It has no place in the maximum, and the score is scaled.
+    Excluded,
+}
+
+impl Earns {
+    pub(crate) const ALL: [Earns; 3] = [Earns::Zero, Earns::Full, Earns::Excluded];
+
+    /// Its name on the command line.
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            Earns::Zero => "zero",
+            Earns::Full => "full",
+            Earns::Excluded => "excluded",
+        }
+    }
+
+    /// False if a test of this `class`, which is `settled` in this way, has no place in the maximum.
+    pub(crate) fn counts(settled: Option<Earns>, class: Option<Class>) -> bool {
+        settled.map_or(class != Some(Class::NotJudged), |earns| earns != Earns::Excluded)
+    }
 }
 
 /// The stage in a test's ID: `2a` for `2a::vote_table`.
@@ -56,8 +87,13 @@ impl Score {
         stage_of(&self.id)
     }
 
-    pub(crate) fn is_judged(&self) -> bool {
-        self.class != Some(Class::NotJudged)
+    /// False if the test has no place in the maximum.
+    pub(crate) fn counts(&self) -> bool {
+        Earns::counts(self.settled, self.class)
+    }
+
+    pub(crate) fn is_unchecked(&self) -> bool {
+        self.class == Some(Class::NotJudged)
     }
 
     pub(crate) fn is_kit_fault(&self) -> bool {
@@ -103,6 +139,7 @@ impl Unscored {
                 passed: grade.map(|_| class.is_none()),
                 failed_seed: grade.and_then(Grade::failed_seed),
                 share: class.and(shares).and_then(|shares| shares.get(&test.id)).copied(),
+                settled: None,
             }
         };
         let tests: Vec<Score> = tests.iter().map(score).collect();
@@ -113,41 +150,22 @@ impl Unscored {
         Unscored { facts, verdicts, credit: Some(credit) }
     }
 
-    /// This result as a graded one: a test with a fault of the kit earns nothing, and the others count.
-    pub(crate) fn despite_kit_faults(&self) -> Unscored {
-        let mut settled = self.clone();
-        settled.facts.status = Status::Graded;
-        let Verdicts { tests, stages, .. } = &mut settled.verdicts;
-        for test in tests.iter_mut() {
-            if test.is_kit_fault() {
-                test.share = None;
-            }
-            test.points = Some(match test.share {
-                Some(share) => share.of_points(test.max_points),
-                None if test.has_passed() => test.max_points,
-                None => 0,
-            });
-        }
-        for stage in stages {
-            stage.points = sum(&stage.id, tests).map_or(Some(0), |sum| sum.points);
-        }
-        settled
+    /// The tests that have neither passed nor failed, through no proven fault of the submission.
+    pub(crate) fn without_verdict(&self) -> Vec<&Score> {
+        let tests = &self.verdicts.tests;
+        let has_not_run = self.facts.status == Status::KitTrouble && !tests.iter().any(Score::is_kit_fault);
+        tests.iter().filter(|test| has_not_run || test.is_kit_fault() || test.is_unchecked()).collect()
     }
 }
 
 impl Verdicts {
-    /// The IDs of the tests in which a fault of the kit has recurred.
-    pub(crate) fn kit_faults(&self) -> Vec<&str> {
-        self.tests.iter().filter(|test| test.is_kit_fault()).map(|test| test.id.as_str()).collect()
-    }
-
     pub(crate) fn test(&self, id: &str) -> Option<&Score> {
         self.tests.iter().find(|test| test.id == id)
     }
 }
 
 /// Sums the points for a stage; `None` if none of its tests were requested.
-fn sum(stage: &str, tests: &[Score]) -> Option<Score> {
+pub(crate) fn sum(stage: &str, tests: &[Score]) -> Option<Score> {
     let of_stage = || tests.iter().filter(|test| test.stage() == stage);
     of_stage().next()?;
     Some(Score {

@@ -59,7 +59,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
     let Class { plan, out, code, .. } = &class;
     let secret = Secret::of(out.path(), arguments.secret.as_deref(), plan.seed_derivation)?;
     let tree = WorkTree::of(kit, &class.left_out)?;
-    let mut grader = Grader::new(catalog, kit, tree, class.tests.clone(), *code, plan, secret)
+    let mut grader = Grader::new(catalog, kit, tree, class.tests.clone(), *code, plan, secret)?
         .permitting(arguments.permission());
     match class.grade(&mut grader)? {
         Some((plan, reports)) => results::print(catalog, out.path(), &reports, &plan, arguments.json),
@@ -111,6 +111,7 @@ impl<'a> Class<'a> {
         arguments.check_provided(catalog, earlier.as_ref())?;
         let code = arguments.code(catalog, earlier.as_ref());
         let tests = code::select(catalog, code, &arguments.names)?;
+        let hidden = hidden_tests::among(kit, &tests)?;
         let submissions = discover::submissions_in(&folder)?;
         let mut left_out = discover::left_out(kit, code, &folder, &out);
         left_out.extend(private_files(kit, arguments));
@@ -136,14 +137,13 @@ impl<'a> Class<'a> {
                 &tests,
                 &bytes_hash(kit_files.as_bytes()),
                 &submissions,
-            )),
+            )?),
             ..Plan::default()
         };
         let only = arguments.only.as_deref().map(|only| plan.find_submission(only)).transpose()?;
         let inputs = [Some(&*folder), secret, arguments.metadata.as_deref()];
         ownership::check_inputs(&out, &plan, inputs.into_iter().flatten())?;
         let out = start::start(&out, &mut plan, arguments, only.as_deref(), catalog.policy, &kit_files)?;
-        let hidden = hidden_tests::among(kit, &tests);
         let provenance = Provenance { ran_on: ran_on(catalog, code, &tests), ..provenance };
         Ok(Class {
             catalog,
@@ -199,7 +199,7 @@ impl<'a> Class<'a> {
             reports => reports?,
         };
         let reports = scoring::grade_all(&plan, &unscored)?;
-        let summarized = summary_file::read(out.path()).unwrap_or_default();
+        let summarized = summary_file::read_if_any(out.path())?.unwrap_or_default();
         results::conclude(
             out,
             &mut plan,
@@ -321,7 +321,7 @@ fn assignment(
     tests: &[&Test],
     kit_hash: &str,
     submissions: &Submissions,
-) -> Assignment {
+) -> Result<Assignment, Error> {
     let runs: Vec<_> =
         tests.iter().map(|test| (&test.id, test.points, arguments.seeds.unwrap_or(test.seeds))).collect();
     let settings =
@@ -334,11 +334,12 @@ fn assignment(
         ..Assignment::default()
     };
     let needed = code.needed_modules(catalog, tests);
-    let (answers, mut since) = (Answers::default(), Instant::now());
+    let mut answers = Answers::default();
+    let mut since = Instant::now();
     for (name, places) in submissions {
         let submission = Submission::read(kit, places, &needed).ok();
         assignment.inputs.insert(name.clone(), assignment.hash(submission.as_ref()));
-        let copies = submission.map(|submission| answers.copies(kit, &submission, tests));
+        let copies = submission.map(|submission| answers.copies(kit, &submission, tests)).transpose()?;
         assignment.copies.extend(copies.filter(|files| !files.is_empty()).map(|files| (name.clone(), files)));
         assignment.uploads.extend(discover::main_file(places).map(|file| (name.clone(), file)));
         assignment.merged.extend(discover::is_merged(places).then(|| name.clone()));
@@ -347,5 +348,5 @@ fn assignment(
             since = Instant::now();
         }
     }
-    assignment
+    Ok(assignment)
 }

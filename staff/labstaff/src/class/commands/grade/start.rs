@@ -38,8 +38,12 @@ pub(super) fn start(
     privacy::open_folder(out)?;
     let _lock = Lock::for_writing(out)?;
     let mut record = Record::read(out)?;
-    let summarized = summary_file::read(out).unwrap_or_default();
     let mut earlier = Plan::read(out)?;
+    // Without a plan, a file of the summary's name is someone else's.
+    let summarized = match earlier {
+        Some(_) => summary_file::read_if_any(out)?.unwrap_or_default(),
+        None => Summarized::new(),
+    };
     if let Some(earlier) = &mut earlier {
         if let Some(record) = &record {
             earlier.decisions = record.over(earlier);
@@ -59,6 +63,8 @@ pub(super) fn start(
             }
         }
         plan.former = former_grades(out, &summarized, earlier, plan);
+        plan.earlier_scores = earlier.earlier_scores.clone();
+        plan.earlier_scores.add(&summarized, &earlier.submitters, &[]);
         plan.decisions = earlier.decisions.clone();
         if plan.lacks_all(earlier.stages().as_ref()) {
             plan.decisions.policy = None;
@@ -189,7 +195,8 @@ fn changed_kit_files(out: &Path, earlier: &Plan, kit_files: &str) -> Option<Stri
     Some(format!("These files differ: {}. Files in {} never count.", shortened(&changed), kit_hash::NOTES))
 }
 
-/// Asks before regrading `only` makes other results stop counting. Without a terminal, warns instead.
+/// Asks before regrading `only` makes other results stop counting. Without a terminal, refuses if the kit has changed, and
+/// otherwise warns: the other students may have resubmitted.
 fn confirm_outdating(
     out: &Path,
     earlier: &Plan,
@@ -216,14 +223,19 @@ fn confirm_outdating(
         Some(commit) => format!("the kit has changed since they were graded, at commit {commit}"),
         None => "the kit has changed since they were graded".into(),
     };
-    let text = folded(&format!(
-        "warning: the results of {} will no longer count, because {cause}.{}\n\
+    let text = format!(
+        "the results of {} will no longer count, because {cause}.{}\n\
          Undo the change and repeat this command, or grade the class again without --only.",
         shortened(&outdated),
         changed.map(|changed| format!("\n{changed}")).unwrap_or_default()
-    ));
-    if !confirm(&text)? {
-        say(&text);
+    );
+    let warning = folded(&format!("warning: {text}"));
+    if confirm(&warning)? {
+        return Ok(());
     }
+    if old.tests_hash != new.tests_hash {
+        return Err(Error::Usage(folded(&format!("with --only, {text} Nothing was changed."))));
+    }
+    say(&warning);
     Ok(())
 }

@@ -89,13 +89,13 @@ pub(crate) fn run(
     let secret = Secret::of(&out, students.secret.as_deref(), Derivation::HmacSha256)?;
     let tree = WorkTree::of(kit, &left_out(kit, &students, &out)?)?;
     let mut tests = Vec::from_iter(&catalog.tests);
-    let hidden = hidden_tests::among(kit, &tests);
+    let hidden = hidden_tests::among(kit, &tests)?;
     tests.retain(|test| !hidden.contains(&test.id));
     let is_asked = |test: &&Test| students.stages.iter().any(|stage| stage.id == test.stage());
     let (built, plan) = (tests.iter().copied().filter(is_asked).collect(), Plan::default());
     let permission = Permission { without: &[], allows_unsandboxed: arguments.allow_unsandboxed };
     let grader =
-        Grader::new(catalog, kit, tree, built, students.code, &plan, secret.clone()).permitting(permission);
+        Grader::new(catalog, kit, tree, built, students.code, &plan, secret.clone())?.permitting(permission);
     let mut writer = Writer { catalog, students: &students, grader, tests, secret, out: Folder::new(&out) };
 
     let (count, mut complete) = (students.submissions.len(), 0);

@@ -5,32 +5,34 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use lab::Error;
+use laboutput::{quoted, quoted_word};
 
-use super::column::{Column, has_decimal_comma, is_called, is_numeric, is_points_possible, number};
+use super::column::{Column, is_called, is_numeric, is_points_possible, number};
 use super::input::Graded;
 use super::summary::{Summary, Topic};
 use super::upload;
-use crate::class::results_folder::plan::Plan;
+use crate::class::results_folder::earlier_scores::Scores;
+use crate::class::results_folder::plan::{self, Plan};
 use crate::class::roster::authors::{Author, assign, begins_pairs};
 use crate::class::roster::csv::Table;
 use crate::class::roster::matcher::Roster;
 use crate::class::roster::names::plain;
 use crate::class::roster::rows::others;
 use crate::class::roster::systems::moodle;
+use crate::class::scores::report::scale;
 use crate::stderr::{folded, shortened};
 
 /// What course systems write into a cell that has no grade: Moodle a dash, and Blackboard a status.
-const EMPTY: [&str; 3] = ["", "-", "needs grading"];
+const EMPTY: [&str; 4] = ["", "-", "needs grading", "needs marking"];
 
 const DOWNLOAD_AGAIN: &str =
     "after each upload, download the gradebook again: an old download hides the grades entered since";
 
-/// The aliases of the format `canvas`.
-pub(super) const OTHER_SYSTEMS: [&str; 3] = ["moodle", "blackboard", "brightspace"];
+const CELL_IS_KEPT: &str = "the gradebook keeps another grade, which the feedback would contradict";
 
 /// The arguments that ask for a gradebook.
 fn formats() -> impl Iterator<Item = (&'static str, &'static str)> {
-    OTHER_SYSTEMS.into_iter().chain(["canvas"]).map(|name| ("format", name))
+    ["canvas", "moodle", "blackboard", "brightspace"].into_iter().map(|name| ("format", name))
 }
 
 /// The gradebook, and the options for filling it in.
@@ -45,7 +47,7 @@ pub(crate) struct GradebookArguments {
     /// For a gradebook: the points that the column is worth, if the file does not say.
     #[arg(long, value_name = "POINTS", value_parser = parse_maximum)]
     out_of: Option<f64>,
-    /// For a gradebook: also fill in the cells that have another grade.
+    /// For a gradebook: also update the cells that hold an earlier score from these results, or with NAME any grade.
     #[arg(long)]
     replace: bool,
     /// For a gradebook: the column that the submissions are named after.
@@ -56,6 +58,35 @@ pub(crate) struct GradebookArguments {
     names: Option<PathBuf>,
 }
 
+/// An export to a gradebook, as its command line asks for it.
+pub(super) struct Request<'a> {
+    pub(super) arguments: &'a GradebookArguments,
+    /// The command, up to the results folder.
+    pub(super) command: String,
+    /// The submission or the student that it names.
+    pub(super) name: Option<&'a str>,
+}
+
+impl Request<'_> {
+    /// The command that replaces the cell of this submission's student, whatever grade it holds.
+    fn replacing(&self, submission: &str) -> String {
+        let GradebookArguments { gradebook, column, out_of, only, names, .. } = self.arguments;
+        let mut words = vec![self.command.clone()];
+        words.extend(gradebook.as_ref().map(|file| format!("--gradebook {}", quoted(file))));
+        words.extend(column.as_ref().map(|title| format!("--column={}", quoted_word(title))));
+        words.extend(out_of.map(|points| format!("--out-of {points}")));
+        words.extend(only.as_ref().map(|title| format!("--match={}", quoted_word(title))));
+        words.extend(names.as_ref().map(|file| format!("--names {}", quoted(file))));
+        let separator = if submission.starts_with('-') { "-- " } else { "" };
+        format!("{} --replace {separator}{}", words.join(" "), quoted_word(submission))
+    }
+
+    /// True if the command names this author, or their submission.
+    fn names(&self, author: &Author) -> bool {
+        self.name.is_some_and(|name| name == author.submission || plan::is_called(author, name))
+    }
+}
+
 /// A gradebook with one column filled in.
 pub(super) struct Filled {
     pub(super) table: Vec<u8>,
@@ -63,8 +94,8 @@ pub(super) struct Filled {
     pub(super) maximum: f64,
     /// The names of the students, by submission.
     pub(super) students: BTreeMap<String, Vec<String>>,
-    /// The submissions to which the table of names gives no student.
-    pub(super) left_out: BTreeSet<String>,
+    /// The submissions that must get no feedback, each with the reason.
+    pub(super) unreturned: BTreeMap<String, &'static str>,
 }
 
 fn parse_maximum(text: &str) -> Result<f64, String> {
@@ -79,17 +110,19 @@ fn parse_maximum(text: &str) -> Result<f64, String> {
 ///
 /// If a file cannot be read, if the column is missing or ambiguous, or if its maximum is unknown.
 pub(super) fn filled(
-    arguments: &GradebookArguments,
+    request: &Request<'_>,
     mut plan: Plan,
     class: &[Graded],
     summary: &mut Summary,
 ) -> Result<Filled, Error> {
+    let arguments = request.arguments;
     let usage = |file: &Path, why: String| Error::Usage(folded(&format!("{}: {why}", file.display())));
     // Even if only one submission is exported, its name must be unique in the whole class.
     let names: BTreeSet<String> =
         class.iter().map(|graded| graded.name.clone()).chain(plan.submissions).collect();
     plan.submissions = names.into_iter().collect();
     let mut authors = plan.authors();
+    let earlier = plan.earlier_scores.of(&authors);
     if let Some(file) = &arguments.names {
         let rows = Table::read(file, |cell| begins_pairs(cell, &plan.submissions))?.by_line();
         let used = assign(&mut authors, &rows).map_err(|why| usage(file, why))?;
@@ -102,16 +135,18 @@ pub(super) fn filled(
     let file = arguments.gradebook.as_deref().unwrap_or(Path::new(""));
     let column = arguments.column.as_deref().unwrap_or_default();
     let table = Table::read(file, |title| is_called(title, column))?;
-    fill(table, arguments, &authors, class, summary).map_err(|why| usage(file, why))
+    fill(table, request, &authors, class, &earlier, summary).map_err(|why| usage(file, why))
 }
 
 fn fill(
     mut table: Table,
-    arguments: &GradebookArguments,
+    request: &Request<'_>,
     authors: &[Author],
     class: &[Graded],
+    earlier: &BTreeMap<String, Scores>,
     summary: &mut Summary,
 ) -> Result<Filled, String> {
+    let arguments = request.arguments;
     if table.rows.is_empty() {
         return Err("it is empty. A shell empties the file after `>` before the command starts, so download the gradebook \
                     again, and send the output to another file"
@@ -134,12 +169,14 @@ fn fill(
     let last_heading = rows.iter().rposition(|row| is_points_possible(row)).unwrap_or(0).max(column.heading);
     let is_accounted_for = |row| row <= last_heading || named.contains(&row);
     summary.extend(Topic::Unused, others("the gradebook", &rows, is_accounted_for));
-    let mark = if has_decimal_comma(&rows) { "," } else { "." };
+    let mark = if column.has_decimal_comma(&rows) { "," } else { "." };
     let mut filled = BTreeSet::new();
     let mut students = BTreeMap::<_, Vec<_>>::new();
     let mut penalized = Vec::new();
     let mut unchanged = 0;
-    for (row, graded) in rows_of(&people, authors, class, summary) {
+    let mut zeros = Vec::new();
+    let mut unreturned = BTreeMap::new();
+    for (row, (author, graded)) in rows_of(&people, authors, class, summary) {
         let Some(points) = graded.scaled(maximum) else { continue };
         students.entry(graded.name.clone()).or_default().push(people.name(row).into());
         if moodle::is_marked_late(&rows[column.heading], &rows[row]) {
@@ -151,6 +188,7 @@ fn fill(
         if !is_numeric(old) && !EMPTY.contains(&plain(old).as_str()) {
             summary
                 .add(Topic::Skipped, format!("{student} keeps '{old}'; clear the cell to enter the points"));
+            unreturned.insert(graded.name.clone(), CELL_IS_KEPT);
             continue;
         }
         let new = points.to_string().replace('.', mark);
@@ -158,22 +196,32 @@ fn fill(
             unchanged += 1;
             continue;
         }
-        if is_numeric(old) && !arguments.replace {
-            summary.add(Topic::Kept, format!("{student} has {old}, but the results give {new}"));
-            continue;
-        }
         if is_numeric(old) {
+            let is_in_cell = |&(points, of): &(u32, u32)| number(old) == Some(scale(points, of, maximum));
+            let is_earlier = earlier.get(&graded.name).is_some_and(|scores| scores.iter().any(is_in_cell));
+            if !(arguments.replace && (is_earlier || request.names(author))) {
+                if is_earlier {
+                    summary.add(
+                        Topic::Kept,
+                        format!("{student} has the earlier score {old}, and the results give {new}"),
+                    );
+                    summary.has_outdated_cells = true;
+                } else {
+                    let text = format!(
+                        "{student} has {old}, which is not from these results. To replace it with {new}, upload the output of:"
+                    );
+                    summary.add_with_command(Topic::Kept, text, request.replacing(&graded.name));
+                }
+                unreturned.insert(graded.name.clone(), CELL_IS_KEPT);
+                continue;
+            }
             summary.add(Topic::Replaced, format!("{student} had {old}, and now has {new}"));
-        }
-        if graded.is_scaled() {
-            let max_points = graded.max_points;
-            summary.add(
-                Topic::Note,
-                format!("{student} uses their own messages: scaled from a score out of {max_points}"),
-            );
         }
         cells[column.place] = new;
         filled.insert(row);
+        if points == 0.0 {
+            zeros.push(people.name(row));
+        }
         if graded.has_penalty() {
             penalized.push(&graded.name);
         }
@@ -185,6 +233,7 @@ fn fill(
         );
         summary.add(Topic::Late, text);
     }
+    summary.extend(Topic::Note, upload::notes(&rows, &column, &filled, &zeros));
     let [skipped, replaced, unmatched, kept] =
         [Topic::Skipped, Topic::Replaced, Topic::Unmatched, Topic::Kept].map(|topic| summary.count(topic));
     summary.totals =
@@ -198,11 +247,11 @@ fn fill(
     // Blackboard's "Uploading External Grade Center Items" asks for that.
     table.quotes_all = column.is_blackboards(&rows);
     table.rows = upload::reduced(&rows, &column, &people, &filled);
-    let mut left_out: BTreeSet<String> = class.iter().map(|graded| graded.name.clone()).collect();
-    for author in authors {
-        left_out.remove(&author.submission);
+    let assigned: BTreeSet<&String> = authors.iter().map(|author| &author.submission).collect();
+    for graded in class.iter().filter(|graded| !assigned.contains(&graded.name)) {
+        unreturned.insert(graded.name.clone(), "the table of names leaves it out");
     }
-    Ok(Filled { table: table.to_bytes(), maximum, students, left_out })
+    Ok(Filled { table: table.to_bytes(), maximum, students, unreturned })
 }
 
 /// The students below the row of titles.
@@ -222,10 +271,10 @@ fn people_in(rows: &[Vec<String>], heading: usize, only: Option<&str>) -> Result
 /// The submission whose points belong in each row. All other submissions are listed in the summary.
 fn rows_of<'a>(
     people: &Roster,
-    authors: &[Author],
+    authors: &'a [Author],
     class: &'a [Graded],
     summary: &mut Summary,
-) -> BTreeMap<usize, &'a Graded> {
+) -> BTreeMap<usize, (&'a Author, &'a Graded)> {
     let mut scored = BTreeMap::new();
     // A skipped submission still counts as an attempt, because it may be the one to grade.
     for graded in class.iter().filter(|graded| graded.status != "nothing-to-grade") {
@@ -241,12 +290,13 @@ fn rows_of<'a>(
         Topic::Missing,
         missing.map(|row| format!("no submission was matched to {}", people.show(row))),
     );
-    let mut rows: BTreeMap<usize, BTreeSet<&String>> = BTreeMap::new();
-    for (Author { submission, assigned, .. }, row) in
+    let mut rows: BTreeMap<usize, BTreeMap<&String, &Author>> = BTreeMap::new();
+    for (author, row) in
         authors.iter().zip(found).filter(|(author, _)| scored.contains_key(&author.submission))
     {
+        let Author { submission, assigned, .. } = author;
         match row {
-            Ok(row) => rows.entry(row).or_default().extend([submission]),
+            Ok(row) => rows.entry(row).or_default().extend([(submission, author)]),
             Err(mismatch) => {
                 let shown = assigned
                     .as_ref()
@@ -258,10 +308,14 @@ fn rows_of<'a>(
     for (row, attempts) in rows.iter().filter(|(_, attempts)| attempts.len() > 1) {
         let describe =
             |name| format!("{name} is one of {} submissions by {}", attempts.len(), people.show(*row));
-        summary.extend(Topic::Unmatched, attempts.iter().map(describe));
+        summary.extend(Topic::Unmatched, attempts.keys().map(describe));
     }
     rows.retain(|_, attempts| attempts.len() == 1);
-    rows.into_iter().filter_map(|(row, attempts)| Some((row, scored[attempts.first()?]))).collect()
+    let mut matched = BTreeMap::new();
+    for (row, attempts) in rows {
+        matched.extend(attempts.into_iter().map(|(submission, author)| (row, (author, scored[submission]))));
+    }
+    matched
 }
 
 #[cfg(test)]

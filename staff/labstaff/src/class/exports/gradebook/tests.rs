@@ -25,6 +25,18 @@ fn column(title: &str) -> GradebookArguments {
     GradebookArguments { column: Some(title.into()), ..GradebookArguments::default() }
 }
 
+/// Like [`fill`], for the whole of a class that has had no other scores.
+fn filled_in(
+    table: Table,
+    arguments: &GradebookArguments,
+    authors: &[Author],
+    class: &[Graded],
+    summary: &mut Summary,
+) -> Result<Filled, String> {
+    let request = Request { arguments, command: "export".into(), name: None };
+    fill(table, &request, authors, class, &BTreeMap::new(), summary)
+}
+
 /// Fills in a gradebook. Returns the students' cells, separated by `|`, and the summary.
 fn entered(text: &str, arguments: &GradebookArguments, class: &[Graded], names: &str) -> (String, String) {
     let submissions: Vec<String> = class.iter().map(|graded| graded.name.clone()).collect();
@@ -34,7 +46,7 @@ fn entered(text: &str, arguments: &GradebookArguments, class: &[Graded], names: 
     }
     let plan = Plan { assignment: Some(Assignment::default()), ..Plan::default() };
     let mut summary = Summary::of(&Class { plan, ..Class::default() }, Path::new(""), class);
-    let filled = fill(
+    let filled = filled_in(
         Table::parse(text.as_bytes(), |cell| is_called(cell, "Raft")).unwrap(),
         arguments,
         &authors,
@@ -68,7 +80,7 @@ fn uploaded(text: &str, title: &str, name: &str) -> String {
     let authors = authors(&[name.into()], &BTreeMap::new());
     let mut summary = Summary::default();
     let arguments = GradebookArguments { out_of: Some(5.0), ..column(title) };
-    let filled = fill(Table::of(text).unwrap(), &arguments, &authors, &class(&[name]), &mut summary);
+    let filled = filled_in(Table::of(text).unwrap(), &arguments, &authors, &class(&[name]), &mut summary);
     assert_eq!(summary.totals, "1 filled, 0 skipped, 0 replaced, 0 unmatched");
     String::from_utf8(filled.unwrap().table).unwrap()
 }
@@ -83,7 +95,8 @@ fn an_upload_has_one_grade_column_the_filled_rows_and_what_its_importer_needs() 
                      Participant 7,Eva Nagy,Submitted,,5,\"Monday, 4 January 2027, 9:00 AM\",-,Old\nParticipant 9,Kim Lee,,3,5,-,-,\n";
     assert_eq!(
         uploaded(worksheet, "Grade", "Eva Nagy_7_assignsubmission_file"),
-        worksheet.replace("Submitted,,", "Submitted,1,").replace("Participant 9,Kim Lee,,3,5,-,-,\n", "")
+        "Identifier,Full name,Status,Grade,Maximum Grade,Last modified (submission),Last modified (grade)\n\
+         Participant 7,Eva Nagy,Submitted,1,5,\"Monday, 4 January 2027, 9:00 AM\",-\n"
     );
     let moodle = "First name,Last name,Email address,Essay,Raft,Course total,Last downloaded from this course\n\
                   Eva,Nagy,e@example.edu,7,-,7,1799000000\nKim,Lee,k@example.edu,5,2,7,1799000000\n";
@@ -99,7 +112,7 @@ fn an_upload_has_one_grade_column_the_filled_rows_and_what_its_importer_needs() 
     let brightspace = "OrgDefinedId,Last Name,First Name,Essay Points Grade,Raft Points Grade,End-of-Line Indicator\n#s1,Nagy,Eva,7,,#\n#s2,Lee,Kim,,,#\n";
     assert_eq!(
         uploaded(brightspace, "Raft Points Grade", "Eva Nagy"),
-        "OrgDefinedId,Last Name,First Name,Raft Points Grade,End-of-Line Indicator\n#s1,Nagy,Eva,1,#\n"
+        "OrgDefinedId,Raft Points Grade,End-of-Line Indicator\n#s1,1,#\n"
     );
 }
 
@@ -193,20 +206,19 @@ fn a_table_of_names_settles_what_is_unclear() {
 #[test]
 fn scores_are_scaled_to_the_column() {
     let class = [graded("enagy", 3, 5, 0), graded("klee", 3, 3, 2), graded("lkim", 0, 0, 5)];
-    let (cells, summary) = entered(CANVAS, &column("Raft"), &class, "");
-    assert_eq!(cells, "3|5|");
-    assert!(summary.contains("Lee, Kim in line 4 uses their own messages"), "{summary}");
+    assert_eq!(entered(CANVAS, &column("Raft"), &class, "").0, "3|5|");
     let german = "Student;Raft (9)\nPoints Possible;12,5\nenagy;\n";
     assert_eq!(entered(german, &column("Raft"), &class, "").0, "7,5");
     let unstated = "Email address,Assignment: Raft (Real)\nenagy@uni.example,-\n";
-    let refused = fill(Table::of(unstated).unwrap(), &column("Raft"), &[], &class, &mut Summary::default());
+    let refused =
+        filled_in(Table::of(unstated).unwrap(), &column("Raft"), &[], &class, &mut Summary::default());
     assert!(refused.err().unwrap().contains("--out-of"));
     let out_of = GradebookArguments { out_of: Some(100.0), ..column("Raft") };
     assert_eq!(entered(unstated, &out_of, &class, "").0, "60");
 }
 
 #[test]
-fn the_summary_lists_each_grade_that_is_replaced_or_kept() {
+fn the_summary_lists_each_grade_that_is_kept() {
     let text = "Username,Raft [Total Pts: 5 Score] |8\na,3.50\nb,2.00\nc,Needs Grading\nd,EX\ne,4\n";
     let mut class = class(&["a", "b", "c", "d", "e", "f"]);
     class[4].status = "nothing-to-grade".into();
@@ -214,18 +226,17 @@ fn the_summary_lists_each_grade_that_is_replaced_or_kept() {
     assert_eq!(cells, "3.50|2.00|3|EX|4");
     let expected = [
         &format!("note: {DOWNLOAD_AGAIN}"),
-        "kept: a in line 2 has 3.50, but the results give 1",
+        "kept: a in line 2 has 3.50, which is not from these results. To replace it with 1, upload the output of:   \
+         export --column=Raft --replace a",
         "skipped: e: nothing to grade",
         "skipped: d in line 5 keeps 'EX'; clear the cell to enter the points",
         "unmatched: f matches no student",
         super::super::summary::ADVICE,
-        super::super::summary::ON_KEPT,
         "1 filled, 2 skipped, 0 replaced, 1 unmatched, 1 kept, 1 unchanged",
     ];
     assert_eq!(summary, expected.join("\n"));
-    let (cells, summary) = entered(text, &GradebookArguments { replace: true, ..column("Raft") }, &class, "");
-    assert_eq!(cells, "1|2.00|3|EX|4");
-    assert!(summary.contains("replaced: a in line 2 had 3.50, and now has 1"), "{summary}");
+    let replacing = GradebookArguments { replace: true, ..column("Raft") };
+    assert_eq!(entered(text, &replacing, &class, ""), (cells, summary));
 }
 
 #[test]
@@ -233,8 +244,13 @@ fn moodles_files_keep_what_their_importers_need_in_any_language() {
     let upload = |text: &str, title: &str, only: &str, out_of| {
         let arguments = GradebookArguments { out_of: Some(out_of), only: Some(only.into()), ..column(title) };
         let authors = authors(&["Eva".into()], &BTreeMap::new());
-        let filled =
-            fill(Table::of(text).unwrap(), &arguments, &authors, &class(&["Eva"]), &mut Summary::default());
+        let filled = filled_in(
+            Table::of(text).unwrap(),
+            &arguments,
+            &authors,
+            &class(&["Eva"]),
+            &mut Summary::default(),
+        );
         filled.map(|filled| String::from_utf8(filled.table).unwrap())
     };
     let worksheet = "Identifiant,Nom complet,Statut,Note,Note maximale,Dernière modification (note),Feedback\n\
@@ -246,4 +262,61 @@ fn moodles_files_keep_what_their_importers_need_in_any_language() {
         upload(gradebook, "Raft", "Prénom", 5.0).unwrap(),
         "Prénom,Courriel,Raft,Dernier téléchargement\nEva,e@example.edu,1,1799000000\n"
     );
+}
+
+#[test]
+fn a_worksheet_is_uploaded_without_its_comments_in_any_language() {
+    let arguments = GradebookArguments { out_of: Some(5.0), only: Some("Nom".into()), ..column("Note") };
+    let authors = authors(&["Eva".into()], &BTreeMap::new());
+    let upload = |titles: &str, cells: &str| {
+        let text = format!("Identifiant,Nom,Note,Note maximale,{titles}\nParticipant7,Eva,,5,{cells}\n");
+        let mut summary = Summary::default();
+        let filled =
+            filled_in(Table::of(text).unwrap(), &arguments, &authors, &class(&["Eva"]), &mut summary);
+        (String::from_utf8(filled.unwrap().table).unwrap(), summary.to_string().replace("\n  ", " "))
+    };
+    for times in ["Modifié (travail remis),Texte,Modifié (note)", "最后修改（作业）,文本,最后修改（成绩）"]
+    {
+        let (table, summary) = upload(&format!("{times},Commentaires"), "-,Texte,-,Bien");
+        assert_eq!(
+            table,
+            format!("Identifiant,Nom,Note,Note maximale,{times}\nParticipant7,Eva,1,5,-,Texte,-\n")
+        );
+        assert!(!summary.contains("comments"), "{summary}");
+    }
+    assert!(
+        upload("Modifié (note),Commentaires", "-,Bien")
+            .1
+            .contains("if 'Commentaires' holds feedback comments")
+    );
+    assert!(!upload("Modifié (note),Commentaires", "-,").1.contains("comments"));
+}
+
+#[test]
+fn each_zero_in_a_worksheet_is_named() {
+    let class = [graded("Kim Lee", 0, 5, 0), graded("Eva Nagy_7_assignsubmission_file", 1, 5, 0)];
+    let (cells, summary) = entered(WORKSHEET, &column("Grade"), &class, "");
+    assert_eq!(cells, "1||0");
+    assert!(summary.contains("After the upload, check the grades of Kim Lee\n"), "{summary}");
+    assert!(!entered(CANVAS, &column("Raft"), &class, "").1.contains("Moodle"));
+}
+
+#[test]
+fn only_the_maximum_and_the_grades_decide_the_decimal_mark() {
+    let class = [graded("Bob", 9, 11, 0)];
+    let worksheet = "Identifier,Full name,Grade,Maximum Grade,Online text\nParticipant 1,Bob,,100.00,\nParticipant 2,Ann,,100.00,";
+    let canvas = "Student,Notes,Essay (1),Raft (9)\nPoints Possible,,10,100\nBob,,,\nAnn,";
+    let moodle = "Name,ID number,Essay (Real),Essay (Feedback),Raft\nBob,,-,,-\nAnn,";
+    for (text, title, expected) in [
+        (format!("{worksheet}\"1, 2\"\n"), "Grade", "81.82"),
+        (format!("{worksheet}\"1,2\"\n"), "Grade", "81.82"),
+        (format!("{worksheet}1.5\n").replace("100.00", "\"100,00\""), "Grade", "81,82"),
+        (format!("{canvas}\"1,2\",7.5,\n"), "Raft", "81.82"),
+        (format!("{canvas},\"7,5\",\n"), "Raft", "81,82"),
+        (format!("{moodle}\"1,2\",7.50,\"3,4\",-\n"), "Raft", "81.82"),
+        (format!("{moodle},\"7,50\",,-\n"), "Raft", "81,82"),
+    ] {
+        let arguments = GradebookArguments { out_of: Some(100.0), ..column(title) };
+        assert_eq!(entered(&text, &arguments, &class, "").0.split('|').next(), Some(expected), "{text}");
+    }
 }

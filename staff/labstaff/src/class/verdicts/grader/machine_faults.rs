@@ -11,6 +11,9 @@ use labworktree::Overlay;
 use super::{Grader, Grading, Ran};
 use crate::stderr::folded;
 
+const NOT_ATTRIBUTED: &str =
+    "its process died, but not when the same seeds ran again; the machine may be short of memory";
+
 impl Ran {
     /// True if the machine may have caused a failure.
     fn is_doubtful(&self) -> bool {
@@ -37,44 +40,51 @@ impl Grader<'_> {
         }
         // A disk can have room again by the time of the control.
         if !matches!(ran, Ran::Failed { is_machine: true, .. }) {
-            match self.run_control(tests, &ran).and_then(|()| self.repeat_deaths(submission, tests, &ran)) {
-                Ok(()) => return Ok(ran),
+            match self.run_control(tests, &ran).and_then(|()| self.survivors(submission, tests, &ran)) {
+                Ok(survivors) if survivors.is_empty() => return Ok(ran),
                 Err(interrupted @ Error::Interrupted(_)) => return Err(interrupted),
-                Err(_) => {}
+                Ok(_) | Err(_) => {}
             }
         }
         // An earlier submission may have filled the disk, or damaged what was built. So may this one.
         self.tree.discard_what_was_built()?;
-        let ran = self.attempt(submission, tests, credit)?;
+        let mut ran = self.attempt(submission, tests, credit)?;
         if !ran.is_doubtful() {
             return Ok(ran);
         }
         self.tree.discard_what_was_built()?;
         self.run_control(tests, &ran).map_err(without_control)?;
-        match self.repeat_deaths(submission, tests, &ran) {
-            Ok(()) => Ok(ran),
+        match self.survivors(submission, tests, &ran) {
+            Ok(survivors) => {
+                if let Ran::Graded { grades, .. } = &mut ran {
+                    for grade in grades.0.iter_mut().filter(|grade| survivors.contains(&grade.test.id)) {
+                        grade.withdraw_verdict(NOT_ATTRIBUTED);
+                    }
+                }
+                Ok(ran)
+            }
             Err(interrupted @ Error::Interrupted(_)) => Err(interrupted),
             // The machine has just graded the reference, so the rest of the class can still be graded.
             Err(error) => Ok(Ran::KitTrouble(error.to_string())),
         }
     }
 
-    /// Runs the submission again on each seed during which its process has died in `ran`.
+    /// Runs each test whose process has died in `ran` again, and returns the IDs of those that survive.
     ///
-    /// The machine's fault may have ended just before the control. Runs are deterministic, so a seed that now reaches
+    /// The machine's fault may have ended just before the control. Runs are deterministic, so a test that now reaches
     /// a verdict proves that the death was not the submission's.
     ///
     /// # Errors
     ///
-    /// If a seed reaches a verdict, or cannot be run.
-    fn repeat_deaths(&self, submission: &Overlay, tests: &[&Test], ran: &Ran) -> Result<(), Error> {
+    /// If a test cannot be run.
+    fn survivors(&self, submission: &Overlay, tests: &[&Test], ran: &Ran) -> Result<Vec<String>, Error> {
         let Ran::Graded { died, .. } = ran else {
-            return Ok(());
+            return Ok(Vec::new());
         };
         self.tree.lay_over(submission)?;
         let binaries = self.build(self.work_tree().1, tests, &mut String::new())?;
         // The seal is checked after a failed repeat too.
-        let (repeated, _) = self.sealed(|| Ok(die_again(died, &binaries)))?;
+        let (repeated, _) = self.sealed(|| Ok(repeat(died, &binaries)))?;
         repeated
     }
 
@@ -112,18 +122,15 @@ impl Grader<'_> {
     }
 }
 
-/// Runs the seeds of each death, and fails unless the process dies again.
-fn die_again(died: &[Death], binaries: &Binaries) -> Result<(), Error> {
+/// Runs the seeds of each death, and returns the IDs of the tests that do not die again.
+fn repeat(died: &[Death], binaries: &Binaries) -> Result<Vec<String>, Error> {
+    let mut survivors = Vec::new();
     for Death { test, seeds } in died {
         if runner::failure_of(test, binaries, *seeds)?.is_none_or(|grade| grade.has_verdict()) {
-            return Err(Error::Machine(format!(
-                "the process of {} ended without a verdict, but not when its seed ran again.\n\
-                 The machine may be short of memory. Repeat the command.",
-                test.id
-            )));
+            survivors.push(test.id.clone());
         }
     }
-    Ok(())
+    Ok(survivors)
 }
 
 /// The error for a control that has failed with `error`.

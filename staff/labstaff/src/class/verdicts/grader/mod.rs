@@ -181,10 +181,10 @@ impl<'a> Grader<'a> {
         code: Code,
         plan: &'a Plan,
         secret: Secret,
-    ) -> Grader<'a> {
-        Grader {
+    ) -> Result<Grader<'a>, Error> {
+        Ok(Grader {
             catalog,
-            reference: reference::in_place_of(kit, code),
+            reference: reference::in_place_of(kit, code)?,
             kit_hash: kit_hash::of(tree.files()),
             tree,
             tests,
@@ -193,7 +193,7 @@ impl<'a> Grader<'a> {
             secret,
             permission: Permission::default(),
             place: None,
-        }
+        })
     }
 
     pub(crate) fn permitting(self, permission: Permission<'a>) -> Grader<'a> {
