@@ -10,7 +10,7 @@ use std::process::ExitCode;
 
 use anstream::ColorChoice;
 use clap::Parser;
-use labgrading::{Catalog, Class, SeedRange, Test};
+use labgrading::{Catalog, SeedRange, Test};
 
 use super::test::{Format, Seeds, grade_and_save, verdict};
 use crate::error::Error;
@@ -188,7 +188,7 @@ fn run_for_nextest(
     let binaries = build::once_per_run(catalog, kit, test, run_id)?;
     let grades = runner::all(&[test], &binaries, |_| seeds, |_| {})?;
     for grade in &grades.0 {
-        match grade.failure().filter(|failure| failure.class != Class::NotJudged) {
+        match grade.failure() {
             Some(failure) => put(format_args!(
                 "{}\nFor your points and the next step, run `cargo test {}`.\n",
                 failure.report,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use labgrading::{Catalog, Evidence, HintLevels, Hints, Test};
+use labgrading::{Catalog, Class, Evidence, HintLevels, Hints, Test};
 use labtrace::report::wrap;
 
 use crate::error::Error;
@@ -276,6 +276,14 @@ fn select(
     if teaches(test, failure) || (is_named && is_timeout && test.is_checkpoint) {
         return (own(), String::new());
     }
+    // Only a course gives hints to a test that is no checkpoint, and they are about its own rule or assertion.
+    let is_own_rule = match &failure.rule {
+        Some(rule) => rule == "TEST_ASSERTION",
+        None => !failure.is_line() && failure.class != Class::Stuck,
+    };
+    if let Some(own) = own().filter(|_| !test.is_checkpoint && is_own_rule) {
+        return (Some(own), String::new());
+    }
     if let Some(own) = own().filter(|_| is_named) {
         return (Some(own), "These hints are about this test's own rule, not about that failure.\n".into());
     }
@@ -291,7 +299,7 @@ fn select(
     // If the rule fails in its own checkpoint too, this one never got to its case.
     let is_in_setup =
         failure.leads.is_in_setup || teacher.is_some_and(|teacher| violates(last, teacher, rule));
-    if let Some(own) = own().filter(|_| !is_in_setup) {
+    if let Some(own) = own().filter(|_| test.is_checkpoint && !is_in_setup) {
         return (Some(own), String::new());
     }
     let Some(teacher) = teacher else { return (None, String::new()) };
@@ -411,6 +419,25 @@ mod tests {
         assert_eq!(of("2b::fault_storm", "ONE_VOTE", Act).unwrap(), "2a::vote_table");
         assert_eq!(of("2b::backup", "AGREEMENT", Silence), None, "no checkpoint teaches it");
         assert_eq!(of("2b::backup", "STORED_IS_KEPT", Act), None, "only a later stage teaches it");
+    }
+
+    #[test]
+    fn a_courses_test_gets_its_hints_for_its_own_rule_or_assertion() {
+        let catalog = sample_catalog();
+        let hints = Hints::read("[2a]\nre_election = ['Wait less.']").unwrap();
+        let test = catalog.test("2a::re_election").unwrap();
+        let answer = |failure: SavedFailure, request| {
+            let mut last = Statuses::default();
+            last.set(&test.id, Some(failure));
+            let (topic, remark) = select(&catalog, &hints, &last, request);
+            (topic.map(|topic| topic.subject), remark)
+        };
+        let own = (Some(test.id.clone()), String::new());
+        for request in [Request::Test(test), Request::Obstacle(test)] {
+            assert_eq!(answer(SavedFailure::saying(Class::Performance, "too many"), request), own);
+            assert_eq!(answer(SavedFailure::violating("TEST_ASSERTION", Line), request), own);
+            assert_ne!(answer(SavedFailure::violating("ONE_VOTE", Act), request), own);
+        }
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use labgrading::text::decode_lossily;
-use labgrading::{Catalog, Lab, Test, bytes_hash, files_under};
+use labgrading::{Catalog, Class, Lab, OwnMessages, Test, bytes_hash, files_under};
 use serde::{Deserialize, Serialize};
 
 use crate::build::{submission, syntax};
@@ -118,6 +118,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
     }
     put("\n");
     note_documents(kit);
+    warn_about_unchecked(catalog, &work.latest);
     let changes = ungraded::changes(kit).unwrap_or_else(|error| {
         warn(&format!("cannot compare your kit with the grader's: {error}"));
         Vec::new()
@@ -172,6 +173,27 @@ fn check_argument(archive: &Path) -> Result<(), Error> {
 
 fn warn(text: &str) {
     say(labelled(DULL, "warning: ", text, terminal::width()).trim_end());
+}
+
+/// Warns if tests could not check the code when they last ran, because a course's grader then gives no score by default.
+fn warn_about_unchecked(catalog: &Catalog, last: &Statuses) {
+    let is_unchecked = |test: &&Test| {
+        let failure = last.tests.get(&test.id).and_then(|status| status.last().failure());
+        failure.is_some_and(|failure| failure.class == Class::NotJudged)
+    };
+    let unchecked: Vec<&Test> = catalog.tests.iter().filter(is_unchecked).collect();
+    let Some(first) = unchecked.first() else { return };
+    let more = if unchecked.len() > 1 { format!(" and {} more", unchecked.len() - 1) } else { String::new() };
+    let consequence = match catalog.policy.own_messages {
+        OwnMessages::Review => {
+            "You get no score until the course staff decide what those tests earn. Ask them first, or remove those messages."
+        }
+        OwnMessages::Welcome => "Your course scales your score from the other tests.",
+    };
+    warn(&format!(
+        "{}{more} could not check your code, because your servers use their own messages.\n  {consequence}",
+        first.id
+    ));
 }
 
 /// Shows the first of the compiler's errors, and what it costs.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::num::NonZero;
 use std::time::Instant;
 
+use anstream::adapter::strip_str;
 use clap::Args;
 use labgrading::{Catalog, Class, SeedRange, Test};
 
@@ -22,6 +23,8 @@ use crate::{build, show};
 
 /// The maximum number of changed tests to list.
 const CHANGES_SHOWN: usize = 8;
+
+const NOTHING_CHECKED: &str = "\nNothing was checked, so this is not a pass.";
 
 /// Leaves room in the help text for options that the staff binary inserts before this one.
 const JSON_ORDER: usize = 100;
@@ -107,7 +110,16 @@ pub(super) fn grade_and_save(
     max_parallel: Option<NonZero<usize>>,
 ) -> Result<u8, Error> {
     let _busy = busy::announce(kit);
-    let binaries = build::working_stages(catalog, kit, tests, code).inspect_err(|_| ungraded::warn(kit))?;
+    let binaries = build::working_stages(catalog, kit, tests, code).inspect_err(|error| {
+        if format == Format::Json && !matches!(error, Error::Interrupted(_)) {
+            let reason = reason(catalog, kit, tests, code, error);
+            put(format_args!(
+                "{}\n",
+                show::json_of_unbuilt(tests, code, error, &reason, ungraded::files(kit).as_deref())
+            ));
+        }
+        ungraded::warn(kit);
+    })?;
     let at_start = match code.is_students() {
         true => Work::read(catalog, kit, &[code])?,
         false => Work::new(catalog, Version::default(), SavedGrades::default()),
@@ -171,7 +183,7 @@ pub(super) fn grade_and_save(
     let results = |reports| rest(catalog, &grades, chosen, code, terminal::width(), reports);
     match format {
         Format::Text(reports) => put(results(reports)),
-        Format::Json => put(format_args!("{}\n", show::json(&grades, code))),
+        Format::Json => put(format_args!("{}\n", show::json(&grades, code, ungraded::files(kit).as_deref()))),
         Format::Libtest => {
             put(libtest::suite_finished(&grades, catalog.tests.len() - tests.len(), start.elapsed()));
             say(results(Reports::Few));
@@ -185,6 +197,14 @@ pub(super) fn grade_and_save(
     // This comes last, so that it does not scroll out of view.
     ungraded::warn(kit);
     verdict(&grades)
+}
+
+/// Why nothing was built. The compiler's errors have gone to standard error, so a second build collects them.
+fn reason(catalog: &Catalog, kit: &Kit, tests: &[&Test], code: Code, error: &Error) -> String {
+    let Error::DoesNotCompile { package, .. } = error else { return error.to_string() };
+    let mut errors = String::new();
+    _ = build::stages(catalog, kit, tests, code, Some(&mut errors));
+    format!("{package} does not compile\n{}", strip_str(&errors)).trim_end().into()
 }
 
 /// The work after `tests` have got these results. If they were named, the stage of the first that is open is chosen.
@@ -260,10 +280,14 @@ fn complete_reports(
     }
 }
 
-/// The exit code, which is 0 for full points. Tests that cannot check the code do not count, as in the score.
+/// The exit code, which is 0 for full points. Tests that cannot check the code do not count, but one test must have.
 pub(super) fn verdict(grades: &Grades) -> Result<u8, Error> {
     if let Some(grade) = grades.0.iter().find(|grade| grade.class() == Some(Class::KitFault)) {
         return Err(Error::kit_fault(&grade.test.id));
+    }
+    if grades.is_unchecked() {
+        say(NOTHING_CHECKED);
+        return Ok(FAILED);
     }
     // A test can be worth no points.
     let has_failed = grades.0.iter().any(|grade| grade.is_judged() && grade.failure().is_some());
@@ -293,5 +317,6 @@ mod tests {
         assert_eq!([None, Some(Class::NotJudged)].map(with), [Some(PASSED); 2]);
         assert_eq!([Some(Class::NotStarted), Some(Class::Safety)].map(with), [Some(FAILED); 2]);
         assert_eq!(with(Some(Class::KitFault)), None);
+        assert_eq!(verdict(&Grades(vec![grade(Some(Class::NotJudged)); 2])).ok(), Some(FAILED));
     }
 }

@@ -61,6 +61,11 @@ pub fn changes(kit: &Kit) -> Result<Vec<Change>, Error> {
     Ok(files.into_iter().map(|file| Change { is_new: !shipped.contains_key(&file), file }).collect())
 }
 
+/// The paths of the [`changes`]; `None` if they are unknown.
+pub(crate) fn files(kit: &Kit) -> Option<Vec<String>> {
+    Some(changes(kit).ok()?.into_iter().map(|change| change.file).collect())
+}
+
 /// False for the kit's files that no graded test is built from.
 fn is_built(file: &str) -> bool {
     !["clippy.toml", "rustfmt.toml", ".md"].iter().any(|end| file.ends_with(end))

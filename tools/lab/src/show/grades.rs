@@ -373,7 +373,10 @@ fn notes(grades: &Grades, code: Code) -> String {
         );
     }
     if let Some(said) = grades.not_judged().describe() {
-        text.push_str(&format!("{}.\nThe score excludes them.\n", capitalized(&said)));
+        text.push_str(&format!(
+            "{}.\nThe score excludes them. In a course, ask the staff whether you may use such messages.\n",
+            capitalized(&said)
+        ));
     }
     text
 }

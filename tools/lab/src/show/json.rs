@@ -1,14 +1,16 @@
 //! Grades as JSON.
 
-use labgrading::Outcome;
+use labgrading::{Outcome, Test};
 use serde_json::{Value, json};
 
+use crate::error::Error;
+use crate::exit::FAILED;
 use crate::kit::Code;
-use crate::run::grade::Grades;
-use crate::run::process::SeedRun;
+use crate::run::grade::{Grade, Grades};
+use crate::run::process::{SeedRun, TestRun};
 
-/// All grades as a single JSON object.
-pub(crate) fn whole(grades: &Grades, code: Code) -> Value {
+/// All grades as a single JSON object. `changed` are the edited files of the kit, if they are known.
+pub(crate) fn whole(grades: &Grades, code: Code, changed: Option<&[String]>) -> Value {
     json!({
         "schema": "raftlab/grades/1",
         "kit_version": env!("CARGO_PKG_VERSION"),
@@ -16,8 +18,38 @@ pub(crate) fn whole(grades: &Grades, code: Code) -> Value {
         "points": grades.points(),
         "max_points": grades.max_points(),
         "not_judged": grades.not_judged(),
+        "error": null,
+        "changed_kit_files": changed,
         "tests": tests_json(grades),
     })
+}
+
+/// The same object, if none of the `tests` could be built. It has points only if the student's code is at fault.
+pub(crate) fn unbuilt(
+    tests: &[&Test],
+    code: Code,
+    error: &Error,
+    reason: &str,
+    changed: Option<&[String]>,
+) -> Value {
+    let (kind, summary) = match error {
+        _ if error.exit_code() != FAILED => ("kit-trouble", "the kit or the machine failed"),
+        Error::Refused(_) | Error::NotRepeatable(_) => ("not-allowed", "the code was rejected"),
+        _ => ("does-not-compile", "the code does not compile"),
+    };
+    let not_run = |test: &&Test| Grade {
+        test: (*test).clone(),
+        seeds: Vec::new(),
+        run: TestRun::not_run(test, summary),
+        partial: None,
+    };
+    let mut object = whole(&Grades(tests.iter().map(not_run).collect()), code, changed);
+    object["error"] = json!({ "kind": kind, "text": reason });
+    if error.exit_code() != FAILED {
+        object["points"] = Value::Null;
+        object["tests"] = json!([]);
+    }
+    object
 }
 
 /// Converts each grade to JSON.

@@ -43,7 +43,7 @@ pub(crate) fn suite_finished(grades: &Grades, filtered_out: usize, elapsed: Dura
         "filtered_out": filtered_out,
         "exec_time": elapsed.as_secs_f64(),
     });
-    event("suite", if count("failed") == 0 { "ok" } else { "failed" }, fields)
+    event("suite", if count("failed") == 0 && !grades.is_unchecked() { "ok" } else { "failed" }, fields)
 }
 
 fn result(grade: &Grade) -> &'static str {

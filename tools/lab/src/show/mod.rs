@@ -27,7 +27,7 @@ pub(crate) use self::grades::{
     Reports, Verdicts, changes, early_failure, reported, results, results_after_verdicts,
 };
 pub use self::json::tests_json;
-pub(crate) use self::json::whole as json;
+pub(crate) use self::json::{unbuilt as json_of_unbuilt, whole as json};
 pub(crate) use self::paths::paths;
 pub(crate) use self::runs::replay;
 pub(crate) use self::stages::status;

@@ -22,11 +22,11 @@ jobs:
             ~/.cargo/registry
             target
           key: ${{ runner.os }}-${{ steps.rust.outputs.version }}-${{ hashFiles('Cargo.lock') }}
-      - run: cargo check --package labraft
       - run: |
           code=0
-          cargo lab test >grades.txt || code=$?
-          { echo '```'; cat grades.txt; echo '```'; } >>"$GITHUB_STEP_SUMMARY"
-          # Failing tests are expected while you work. Any other error fails the workflow.
+          cargo --quiet lab test >grades.txt 2>messages.txt || code=$?
+          cat grades.txt messages.txt
+          sed 's/^/    /' grades.txt messages.txt >>"$GITHUB_STEP_SUMMARY"
+          # Failing tests are expected while you work. Code that gets no grades fails the workflow, like any other error.
           # To fail it unless you have full points, add a step that runs `cargo test`.
-          [ "$code" -le 1 ]
+          [ "$code" -le 1 ] && [ -s grades.txt ]
