@@ -1,7 +1,11 @@
-//! Records which source files this crate was built from, and writes the `#[test]` functions of its stages.
+//! Records which source files this crate was built from, so that `cargo lab` can check that a verdict
+//! belongs to the files being graded.
+
+#[allow(dead_code, unreachable_pub)]
+#[path = "../tools/labgrading/src/source.rs"]
+mod source;
 
 fn main() {
-    labgrading::note_lab();
-    labgrading::note_tracing();
-    labgrading::write_tests();
+    source::note_lab();
+    source::note_tracing();
 }

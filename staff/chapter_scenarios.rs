@@ -13,7 +13,8 @@ use serde_json::Value;
 /// Runs a scenario of the book, which must pass and skip nothing.
 fn play(name: &str) -> TraceFile {
     let program = env::var("SCENARIO_RUNNER").unwrap_or(env!("CARGO_BIN_EXE_labscenario").into());
-    let file = File::open(format!("{}/../../handouts/scenarios/{name}.scenario", env!("CARGO_MANIFEST_DIR")));
+    let file =
+        File::open(format!("{}/../../../handouts/scenarios/{name}.scenario", env!("CARGO_MANIFEST_DIR")));
     let output =
         Command::new(program).arg("run").stdin(file.expect("the book has it")).output().expect("it is built");
     let result: Value = serde_json::from_slice(&output.stdout).expect("it prints JSON");

@@ -21,6 +21,7 @@ const LIMIT: Option<usize> = Some(500);
 #[test]
 #[cfg_attr(not(feature = "solution"), ignore = "it needs stages 2F and 3B")]
 fn the_service_is_linearizable_across_membership_changes() {
+    harness::link();
     let seeds = if std::env::var_os("LAB_LONG_TESTS").is_some() { 200 } else { 20 };
     for seed in 1..=seeds {
         let run = |record| {

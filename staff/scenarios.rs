@@ -18,7 +18,10 @@ use serde_json::Value;
 
 const MS: Duration = Duration::from_millis(1);
 
-static SUPPORT: LazyLock<Support> = LazyLock::new(|| Support::detect(|_| eprintln!("a thread is stuck")));
+static SUPPORT: LazyLock<Support> = LazyLock::new(|| {
+    harness::link();
+    Support::detect(|_| eprintln!("a thread is stuck"))
+});
 
 /// Runs a scenario that must pass.
 fn run(scenario: &Scenario, record: Recording) -> Execution {
@@ -499,7 +502,7 @@ fn program(arguments: &[&str], input: &[u8]) -> Output {
 
 #[test]
 fn the_books_scenarios_pass_without_skips_and_with_one_hash_in_both_modes() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../handouts/scenarios");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../handouts/scenarios");
     let files = labgrading::sources_under(&folder).unwrap();
     // Plain Raft fails that one.
     for file in files.into_iter().filter(|file| !file.ends_with("partial-partition.scenario")) {
@@ -522,7 +525,7 @@ fn a_released_scenario_makes_the_same_run() {
         ("stall-by-function", "191dd13f7ea71d42"),
         ("locks", "1bc2c968b8f4b863"),
     ] {
-        let checked = program(&["check", &format!("../../staff/released/{name}.scenario")], b"");
+        let checked = program(&["check", &format!("../../../staff/released/{name}.scenario")], b"");
         assert!(checked.status.success() && checked.stderr.is_empty(), "{checked:?}");
         assert!(String::from_utf8_lossy(&checked.stdout).contains(hash), "{checked:?}");
     }
@@ -530,7 +533,7 @@ fn a_released_scenario_makes_the_same_run() {
 
 #[test]
 fn a_verdict_is_followed_by_its_marker_only_on_request() {
-    let file = "../../staff/released/actions.scenario";
+    let file = "../../../staff/released/actions.scenario";
     let output = |arguments: &[&str]| String::from_utf8(program(arguments, b"").stdout).unwrap();
     let expected = format!("{}{}\n", output(&["check", file]), labgrading::early_exit::VERDICT_MARKER);
     assert_eq!(output(&["check", "--mark-verdict", file]), expected);

@@ -1,7 +1,7 @@
 //! Lab 3: the contract of a key-value service on top of Raft, and of its client.
 //!
 //! Read this file, then edit `server.rs` and `client.rs`. The first two traits define the server and the client, and
-//! `messages.rs` defines the messages between them. The tests use only these interfaces.
+//! `labkv/types/src/messages.rs` defines the messages between them. The tests use only these interfaces.
 //!
 //! The other two traits define the optional distributed lock (3E), which you write in `lock.rs`.
 //!
@@ -11,8 +11,6 @@
 #![forbid(unsafe_code)]
 // `cargo lab` reports unused variables itself, but only in functions without a `todo!`.
 #![cfg_attr(all(has_todo, not(feature = "traced")), allow(unused_variables))]
-
-mod messages;
 
 // The skeletons have imports and functions that only later stages use. How students organize and document their code
 // is up to them.
@@ -37,10 +35,12 @@ mod server;
 
 use std::time::Duration;
 
+use kv_types::messages;
 use labrpc::Handlers;
 use labrpc::channel::Receiver;
 use labrpc::sync::Arc;
 
+pub use kv_types::Token;
 pub use labraft::{
     ApplyMsg, Bytes, Command, EntryId, Index, NotLeader, Peer, Persister, Raft, RaftServer, Term,
 };
@@ -120,10 +120,6 @@ pub trait KvClient: Send + Sync + Sized + 'static {
 }
 
 // ---- Optional stage 3E. ----
-
-/// A fencing token: a number that increases with each new holder of a lock.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Token(pub u64);
 
 /// A distributed lock, which clients on different machines share through the store (3E).
 ///

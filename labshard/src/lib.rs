@@ -4,8 +4,9 @@
 //! assignment in the configuration log, and migrates the shards. Clients read the configuration log to find a key's
 //! group. That log is a value in a lab 3 store.
 //!
-//! Read this file, `config.rs` and `messages.rs`, then edit the other five. The three traits define the server, the
-//! client and the controller. The tests use only these interfaces. You need `transactions.rs` only from 4D on.
+//! Read this file, and `config.rs` and `messages.rs` in `labshard/types/src`. Then edit the five files beside this one.
+//! The three traits define the server, the client and the controller. The tests use only these interfaces. You need
+//! `transactions.rs` only from 4D on.
 //!
 //! Read first: the chapter on your stage in `handouts/`.
 
@@ -15,10 +16,6 @@
 #![cfg_attr(all(has_todo, not(feature = "traced")), allow(unused_variables))]
 // The skeletons have imports and functions that only later stages use.
 #![cfg_attr(has_todo, allow(dead_code, unused_imports, unreachable_code))]
-
-mod config;
-mod messages;
-pub mod transactions;
 
 // How students organize and document their code is up to them.
 #[allow(missing_docs, unreachable_pub)]
@@ -52,9 +49,11 @@ use std::collections::BTreeSet;
 use labrpc::Handlers;
 use labrpc::channel::Receiver;
 use labrpc::sync::Arc;
+use shard_types::{config, messages};
 
 pub use labkv::{ClientId, KvClient, Write, WrongLeader};
 pub use labraft::{ApplyMsg, Bytes, Command, EntryId, Index, Peer, Persister, Raft, RaftServer};
+pub use shard_types::transactions;
 
 pub use self::config::{CONFIGURATIONS, Config, Directory, GroupId, Line, SHARDS, ShardId, shard_of};
 pub use self::controller::Controller;

@@ -60,19 +60,11 @@ grade_reference() {
     jq .tests <<<"$grades"
 }
 
-# grade_all_stages ARGUMENT...: grades all stages. Each package is built separately, because cargo would otherwise unify
-# their features and recompile the tests that `cargo test` has built.
+# grade_all_stages ARGUMENT...: grades all stages, optional ones included.
 grade_all_stages() {
     local stages
-    awk -F'"' '
-        /^\[\[/ { is_stage = /stage/ }
-        is_stage && /^id = / { package[id = $2] = "harness"; ids[++count] = id }
-        is_stage && /^package = / { package[id] = $2 }
-        END {
-            for (n = 1; n <= count; n++) stages[package[ids[n]]] = stages[package[ids[n]]] " " ids[n]
-            for (name in stages) print stages[name]
-        }
-    ' tests/catalog.toml | sort | while read -ra stages; do grade_reference "${stages[@]}" "$@" </dev/null; done | jq -s add
+    mapfile -t stages < <(awk -F'"' '/^\[\[/ { is_stage = /stage/ } is_stage && /^id = / { print $2 }' tests/catalog.toml)
+    grade_reference "${stages[@]}" "$@"
 }
 
 # wait_until PROCESS COMMAND...: polls until the command succeeds. Fails if the process exits first.

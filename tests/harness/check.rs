@@ -9,6 +9,6 @@
 // Only the stages use the harness, so plain `cargo check` would warn that the dependency is unused.
 use harness as _;
 
-// A student kit's root package has no library, so without this empty program, plain `cargo check` and `cargo build`
+// The root package has no library, so without this empty program, plain `cargo check` and `cargo build`
 // would not compile the labs.
 fn main() {}

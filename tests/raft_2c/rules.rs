@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use harness::cases;
 use harness::{
-    FollowerLog, Graded, NO_ENTRY, POLL_INTERVAL, SILENCE_MAX, Script, append, command, entry_id, heartbeat,
-    index_of, rule, terms_of, vote_request, vote_request_with,
+    FollowerLog, Graded, NO_ENTRY, POLL_INTERVAL, SILENCE_MAX, SavedState, Script, append, command, entry_id,
+    heartbeat, index_of, rule, terms_of, vote_request, vote_request_with,
 };
 use labgrading::Class;
-use labraft::{AppendEntriesArgs, PersistentState, Term};
+use labraft::{AppendEntriesArgs, Term};
 use labrpc::{Leg, Moment};
 
 /// The term and the vote are persisted before the reply is sent, and the vote no earlier than its term.
@@ -35,7 +35,7 @@ pub(super) fn vote_is_saved(test: Graded) {
         } else {
             script.wait_until(SILENCE_MAX, POLL_INTERVAL, || !script.is_up());
         }
-        let PersistentState { current_term, voted_for, .. } = script.disk();
+        let SavedState { current_term, voted_for, .. } = script.disk();
         // Without any vote, S0 could vote a second time in term 10.
         let (rule, vote) = match voted_for {
             Some(vote) => (rule::VOTE_SAVED_WITH_TERM, format!("a vote for S{vote}")),
@@ -371,7 +371,7 @@ fn check_log(script: &Script, terms: &[Term]) {
     check_saved(script, terms, &script.disk());
 }
 
-fn check_saved(script: &Script, terms: &[Term], disk: &PersistentState) {
+fn check_saved(script: &Script, terms: &[Term], disk: &SavedState) {
     let saved = terms_of(disk);
     script.expect(
         rule::SAVED_BEFORE_ANSWER,

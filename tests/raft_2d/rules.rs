@@ -13,10 +13,11 @@ use std::time::Duration;
 
 use harness::{
     AGREED_WITHIN, Arrived, FollowerLog, Graded, HeardOften, NO_ENTRY, RaftRequest, Rule, SCRIPT_POLL,
-    Script, append, command, entry_id, heartbeat, index_of, rule, snapshot, terms_of, vote_request_with,
+    SavedState, Script, append, command, entry_id, heartbeat, index_of, rule, snapshot, terms_of,
+    vote_request_with,
 };
 use labgrading::Class;
-use labraft::{ApplyMsg, EntryId, InstallSnapshotArgs, PersistentState, Term};
+use labraft::{ApplyMsg, EntryId, InstallSnapshotArgs, Term};
 use labrpc::{Leg, Moment, Request};
 
 /// The expected behaviour, the preceding entry, the entries' terms, and whether the server must accept the entries.
@@ -478,7 +479,7 @@ fn check_last(script: &Script, rule: Rule, last: EntryId) {
 }
 
 /// Like [`check_last`], after InstallSnapshot. If the log on S0's `disk` is right, a wrong vote breaks only the voting rule.
-fn check_last_installed(script: &Script, rule: Rule, disk: &PersistentState, last: EntryId) {
+fn check_last_installed(script: &Script, rule: Rule, disk: &SavedState, last: EntryId) {
     let saved = match disk.log.last() {
         Some(entry) => entry_id(disk.last_included.index + disk.log.len(), entry.term),
         None => disk.last_included,

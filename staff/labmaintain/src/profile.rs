@@ -9,13 +9,13 @@ const LONG_SWEEP: u64 = 200;
 /// Overrides of cargo's `dev` profile. Cargo caches the build for each one separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Profile {
-    /// For a few runs per build: crates that must be rebuilt after a patch are not optimized.
+    /// For a few runs per build: the labs are not optimized.
     Unoptimized,
     /// For a bundle of bugs: only this package, which has all their copies, is not optimized.
     UnoptimizedLab(&'static str),
     /// The profile that students use.
     Dev,
-    /// For long sweeps: each lab and its part of the harness is optimized as a single codegen unit.
+    /// For long sweeps: each lab is optimized as a single codegen unit.
     Optimized,
 }
 
@@ -27,14 +27,11 @@ impl Profile {
 
     /// The same kit, built with this profile.
     pub(crate) fn configure(self, kit: &Kit) -> Kit {
-        // Each lab has its own crate and its own part of the harness; `harness` contains the test programs.
-        let of_labs =
-            labs().iter().flat_map(|lab| [lab.package.clone(), format!("harness-{}", lab.short_name())]);
+        let of_labs = labs().iter().map(|lab| lab.package.as_str());
         let set = |package: &str, setting| format!("profile.dev.package.{package}.{setting}");
         kit.clone().with_cargo_config(match self {
             Profile::Unoptimized => {
-                let rebuilt = of_labs.chain(["harness".into()]);
-                rebuilt.flat_map(|name| [set(&name, "opt-level=0"), set(&name, "debug=false")]).collect()
+                of_labs.flat_map(|name| [set(name, "opt-level=0"), set(name, "debug=false")]).collect()
             }
             Profile::UnoptimizedLab(package) => ["opt-level=0", "debug=false", "incremental=false"]
                 .map(|setting| set(package, setting))
@@ -42,7 +39,7 @@ impl Profile {
             Profile::Dev => Vec::new(),
             Profile::Optimized => {
                 let settings = ["opt-level=2", "codegen-units=1", "incremental=false"];
-                of_labs.flat_map(|name| settings.map(|setting| set(&name, setting))).collect()
+                of_labs.flat_map(|name| settings.map(|setting| set(name, setting))).collect()
             }
         })
     }

@@ -30,16 +30,15 @@ fn the_kits_own_tests_are_left_out() {
         let has_it = |path: &&String| String::from_utf8_lossy(&files[*path]).lines().any(is_meant);
         Vec::from_iter(files.keys().filter(has_it))
     };
-    // The harness has an empty `main` for `cargo test`, but no tests.
-    assert_eq!(with_line(|line| line.trim() == "#[cfg(test)]"), ["tests/harness/src/lib.rs"]);
+    assert!(with_line(|line| line.trim() == "#[cfg(test)]").is_empty());
     assert_eq!(
         with_line(|line| line.ends_with("dev-dependencies]")),
-        ["Cargo.toml", "labshard/Cargo.toml", "tests/labtest/Cargo.toml"]
+        ["Cargo.toml", "tests/labtest/Cargo.toml"]
     );
     for path in files.keys() {
         let is_for_tests =
             ["/tests/", "/tests.rs", "/benches/", ".snap"].iter().any(|part| path.contains(part));
-        assert_eq!(is_for_tests, path.starts_with("labshard/tests/shard_"), "{path}");
+        assert!(!is_for_tests, "{path}");
     }
 }
 

@@ -73,7 +73,7 @@ mod tests {
             ("labraft/src/lib.rs", Owner::Provided),
             ("labraft/src/raft_old.rs", Owner::Provided),
             ("course/paxos/src/messages.rs", Owner::Provided),
-            ("labshard/tests/shard_4a/main.rs", Owner::Test),
+            ("labtoy/tests/toy_9a/main.rs", Owner::Test),
             ("tests/raft_2a/rules.rs", Owner::Test),
             ("staff/hidden/exam.rs", Owner::Test),
             ("labrpc/src/rng.rs", Owner::Provided),

@@ -5,8 +5,8 @@ use std::rc::Rc;
 
 use harness_core::{SystemUnderTest, node_of};
 use harness_raft::Cluster;
-use labraft::{Command, ServerId};
 use labrpc::{Copies, InFlight, Interception, Leg, NodeId, World};
+use raft_types::{Command, ServerId};
 
 use crate::events::Events;
 use crate::nodes::{Layout, Target};

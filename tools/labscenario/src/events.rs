@@ -7,11 +7,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use harness_core::{node_of, server_of};
-use labraft::{AppendEntriesArgs, InstallSnapshotArgs, ServerId};
 use labrpc::channel::Sender;
 use labrpc::{Event, InFlight, Leg, Message, Moment, NodeId, Observer, Request, What, World};
 use labtrace::requests::message_name;
 use parking_lot::Mutex;
+use raft_types::{AppendEntriesArgs, InstallSnapshotArgs, ServerId};
 use serde::{Deserialize, Serialize};
 
 use crate::nodes::Layout;

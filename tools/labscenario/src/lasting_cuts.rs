@@ -7,8 +7,8 @@ use std::time::Duration;
 use harness_core::node_of;
 use harness_core::rule::{self, Rule};
 use harness_raft::Cluster;
-use labraft::{Configuration, ServerId, Term};
 use labrpc::World;
+use raft_types::{Configuration, ServerId, Term};
 
 const LEADER_LASTS: Rule = rule::liveness(
     "a connected majority keeps one leader and commits, even while other links stay cut",

@@ -31,6 +31,9 @@ mod runner;
 
 mod search;
 
+mod command;
+
+pub use self::command::main;
 pub use self::events::{ProtocolSite, Site};
 pub use self::nodes::Target;
 pub use self::outcome::{ClockReading, Outcome, Skip};
@@ -38,7 +41,6 @@ pub use self::runner::{Execution, Runner};
 pub use self::scenario::{
     Action, LockUse, Membership, MessageId, Operation, Point, Scenario, Step, Trigger, Verb, Which,
 };
-pub use self::search::{Conclusion, Ending, Search, SearchError, serve_search};
+pub use self::search::Search;
 pub use self::sharding::ProtocolMessage;
 pub use self::support::Support;
-pub use self::systems::is_built;

@@ -3,7 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use labgrading::scenario::{GROUP_SIZE, GROUPS, Settings, System};
-use labraft::ServerId;
+use raft_types::ServerId;
 use serde::{Deserialize, Serialize};
 
 /// The number of controllers in lab 4.

@@ -4,8 +4,8 @@ use std::fmt::{self, Display, Formatter};
 use std::sync::Arc;
 use std::time::Duration;
 
-use labraft::{EntryId, ServerId};
 use parking_lot::Mutex;
+use raft_types::{EntryId, ServerId};
 use serde::{Deserialize, Serialize};
 
 use crate::nodes::Target;

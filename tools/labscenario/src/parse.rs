@@ -5,8 +5,8 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use labgrading::scenario::{ParseError, SHARDS, Settings, Words, expected, within};
-use labraft::{AppendEntriesArgs, InstallSnapshotArgs, RequestVoteArgs};
 use labrpc::Request;
+use raft_types::{AppendEntriesArgs, InstallSnapshotArgs, RequestVoteArgs};
 
 use crate::nodes::{Layout, Target, group_named};
 use crate::scenario::{

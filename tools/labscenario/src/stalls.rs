@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use harness_core::Context;
 use harness_core::source_files::is_students;
-use labraft::ServerId;
 use labrpc::NodeId;
 use labrpc::watching::source_line;
+use raft_types::ServerId;
 
 use crate::events::{Site, Sites};
 use crate::outcome::Outcomes;

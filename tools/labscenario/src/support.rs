@@ -84,7 +84,7 @@ impl Support {
     pub(crate) fn check(self, action: &Action) -> Result<(), Skip> {
         match action {
             Action::Submit(..) | Action::FinishWithCuts if !self.submit => Err(Skip::NeedsCommands),
-            Action::Read(_) if !labraft::HAS_READ_INDEX => Err(Skip::NeedsReadIndex),
+            Action::Read(_) if !harness_raft::code().has_read_index => Err(Skip::NeedsReadIndex),
             Action::Restart(_) if !self.restart => Err(Skip::NeedsPersistence),
             _ => Ok(()),
         }

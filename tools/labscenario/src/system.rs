@@ -4,7 +4,7 @@ use std::ops::DerefMut;
 
 use harness_core::SystemUnderTest;
 use harness_raft::Cluster;
-use labraft::ServerId;
+use raft_types::ServerId;
 
 use crate::outcome::Skip;
 use crate::scenario::Action;

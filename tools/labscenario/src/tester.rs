@@ -93,7 +93,7 @@ impl Tester {
             context: context.clone(),
             is_raft_alone: scenario.settings.rules().system == System::Raft
                 && scenario.settings.voters.is_none(),
-            may_have_leases: labraft::HAS_READ_INDEX
+            may_have_leases: harness_raft::code().has_read_index
                 && (scenario.settings.clients > 0
                     || scenario.steps.iter().any(|step| matches!(step.action, Action::Read(_)))),
             finish: None,

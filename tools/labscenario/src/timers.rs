@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use harness_core::node_of;
 use harness_raft::Cluster;
-use labraft::ServerId;
 use labrpc::World;
 use labtrace::micros;
+use raft_types::ServerId;
 
 use crate::events::Events;
 use crate::nodes::Target;

@@ -1,6 +1,6 @@
 //! Seeds the build folder of a copy of the kit with what the original has compiled.
 //!
-//! [`seed`] copies only listed packages. None of them depends on a lab or a test, so no solution can reach the copy.
+//! [`seed`] copies only listed packages. None of them depends on a student's crate or a test, so no solution can reach the copy.
 //! Cargo still decides what is up to date, from the modification times, which are copied too.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,9 +14,14 @@ use lab::kit::Kit;
 use crate::unit::{self, Kind, Unit};
 use crate::walk::below;
 
-/// The libraries that every test needs, each with its folder.
-const LIBRARIES: [(&str, &str); 8] = [
+/// The libraries that the tests need, each with its folder.
+const LIBRARIES: [(&str, &str); 15] = [
     ("harness-core", "tests/harness/core"),
+    ("harness-graded", "tests/harness/graded"),
+    ("harness-kv", "tests/harness/kv"),
+    ("harness-raft", "tests/harness/raft"),
+    ("harness-shard", "tests/harness/shard"),
+    ("kv-types", "labkv/types"),
     ("labcheck", "tools/labcheck"),
     ("labgrading", "tools/labgrading"),
     ("laboutput", "tools/laboutput"),
@@ -24,9 +29,13 @@ const LIBRARIES: [(&str, &str); 8] = [
     ("labrpc-macros", "labrpc/macros"),
     ("labtrace", "tools/labtrace"),
     ("labtxn", "tools/labtxn"),
+    ("raft-types", "labraft/types"),
+    ("shard-types", "labshard/types"),
 ];
 
 const TOOL: (&str, &str) = ("lab", "tools/lab");
+
+const SCENARIOS: (&str, &str) = ("labscenario", "tools/labscenario");
 
 /// The one README that a library compiles, as its documentation. The others differ in a student kit.
 const DOCUMENTATION: (&str, &str) = ("labrpc", "labrpc/README.md");
@@ -50,10 +59,14 @@ pub fn seed(original: &Kit, copy: &Kit, builds: Builds, is_equivalent: impl Fn(&
     if copy.target().exists() {
         return;
     }
-    let own = Vec::from_iter(LIBRARIES.into_iter().chain((builds == Builds::TestsAndTool).then_some(TOOL)));
+    let mut own = LIBRARIES.to_vec();
+    match builds {
+        Builds::Tests => {}
+        Builds::TestsAndTool => own.push(TOOL),
+        Builds::OwnScenarios => own.push(SCENARIOS),
+    }
     let _ = fs::read_to_string(copy.root().join("Cargo.lock")).and_then(|lock| {
-        let mut users: Vec<&str> = own.iter().map(|(name, _)| *name).collect();
-        users.extend((builds == Builds::OwnScenarios).then_some("labscenario"));
+        let users: Vec<&str> = own.iter().map(|(name, _)| *name).collect();
         let mut packages: Packages =
             dependencies(&lock, users).into_iter().map(|name| (name, Changed::NEVER)).collect();
         packages.extend(adopt_sources(original, copy, &own, is_equivalent)?);

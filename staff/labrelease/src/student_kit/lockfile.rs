@@ -51,24 +51,6 @@ fn name_of(dependency: &str) -> &str {
     dependency.split(' ').next().unwrap_or(dependency)
 }
 
-/// Adds the package `new` as a copy of `old`. Both `old` and its former dependents then depend on `new`, whose name
-/// must sort directly after `old`.
-pub(super) fn split(lock: &str, old: &str, new: &str) -> String {
-    let entry = |name: &str| format!("\n \"{name}\",");
-    let lock = lock.replace(&entry(old), &entry(new));
-    let with_copy = |text: &str| {
-        let Package { name, head, mut dependencies, .. } = Package::read(text);
-        if name != old {
-            return text.to_owned();
-        }
-        dependencies.push(new);
-        dependencies.sort_unstable();
-        let entries: String = dependencies.into_iter().map(entry).collect();
-        format!("{head}dependencies = [{entries}\n]\n{BETWEEN}{}", text.replacen(old, new, 1))
-    };
-    lock.split(BETWEEN).map(with_copy).collect::<Vec<_>>().join(BETWEEN)
-}
-
 /// The subset of `lock` that the workspace `members` depend on, directly or transitively. `members` maps each name to
 /// the packages that its manifest depends on.
 pub(super) fn reduced(lock: &str, members: &BTreeMap<&str, BTreeSet<&str>>) -> String {

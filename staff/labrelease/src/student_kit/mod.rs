@@ -4,7 +4,6 @@
 //! The build script of `raftlab` includes this module, so it uses only std, `syn` and `toml_edit`.
 
 mod dangling;
-mod harness_library;
 mod hidden_modules;
 mod leaks;
 mod lockfile;
@@ -113,7 +112,6 @@ fn assemble(root: &Path, course_files: Option<&str>) -> Result<(Files, Untracked
         files.into_iter().partition(|(path, _)| Path::new(path).starts_with(COURSE_FILES));
     name_members(root, &mut files)?;
     stage_tests::exclude(&mut files);
-    harness_library::split_off(&mut files)?;
     manifest::prune_workspace_dependencies(&mut files)?;
     prune_lockfile(&mut files)?;
     files.extend(OF_STUDENT_KITS.map(|(path, text)| (path.into(), text.into())));

@@ -8,7 +8,14 @@ use super::Files;
 /// Appends a `[[test]]` table with `test = false` to the root manifest for each test program in `tests`.
 pub(super) fn exclude(files: &mut Files) {
     let names = files.keys().filter_map(|path| program_at(path));
-    let tables: String = names.map(|name| format!("\n[[test]]\nname = \"{name}\"\ntest = false\n")).collect();
+    let mut tables = String::new();
+    for name in names {
+        tables += &format!("\n[[test]]\nname = \"{name}\"\ntest = false\n");
+        // Without its feature, the program would have no tests, and would pass.
+        if name.starts_with("shard_") {
+            tables += "required-features = [\"shard\"]\n";
+        }
+    }
     let comment = "\n# Plain `cargo test` grades these through `tests/labtest`. `cargo test --test raft_2a` runs one directly.";
     files.entry("Cargo.toml".into()).or_default().extend(format!("{comment}{tables}").bytes());
 }

@@ -95,7 +95,7 @@ fn a_course_needs_the_list_only_if_it_hides_something() {
     hand_in(staffs, "", &[("tests/notes.txt", ""), ("tests/Thumbs.db", ""), ("staff/hidden/.DS_Store", "")]);
     append(staffs, "labraft/src/lib.rs", &marked("// A remark for the staff."));
     release(staffs, &[], 0, "added files:\n  tests/notes.txt\n");
-    for file in ["tests/harness/src/graded.rs", "labshard/tests/shard_4a/main.rs"] {
+    for file in ["tests/harness/src/lib.rs", "tests/shard_4a/main.rs"] {
         let original = read(&staffs.join(file));
         append(staffs, file, &marked("fn helper() {}"));
         release(staffs, &[], 2, "publish tests/notes.txt");

@@ -123,7 +123,7 @@ fn the_first_released_catalogue_compiles_and_its_tests_pass() {
     fs::write(copy.path().join("tests/catalog.toml"), released).expect("it can be written");
     let mut cargo = Command::new(env!("CARGO"));
     cargo.current_dir(copy.path()).env("CARGO_TARGET_DIR", target().join("copies")).env("LAB_SEEDS", "1");
-    cargo.args(["test", "--package", "harness", "--package", "labshard", "--features", "solution"]);
+    cargo.args(["test", "--package", "harness", "--features", "solution"]);
     let output = cargo.output().expect("cargo can be run");
     let said = String::from_utf8_lossy(&output.stdout);
     assert_eq!(code(&output), 0, "{said}{}", String::from_utf8_lossy(&output.stderr));

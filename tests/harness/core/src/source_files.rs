@@ -93,7 +93,7 @@ mod tests {
             ("labrpc/src/rng.rs:26:5", Part::Provided),
             ("/rustc/1/library/core/src/num.rs:1:1", Part::Provided),
             (r"C:\cargo\raft\lib.rs:1", Part::Provided),
-            ("labshard/tests/shard_4a/main.rs", Part::Provided),
+            ("tests/harness/stages/src/../../../shard_4a/main.rs", Part::Provided),
             ("labraft/src/lib.rs:124:9", Part::Provided),
             ("labraft/src/../../staff/solutions/raft/mod.rs:9:1", Part::Raft),
             ("labraft/src/raft.rs:80:9", Part::Raft),

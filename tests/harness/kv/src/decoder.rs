@@ -2,7 +2,7 @@
 
 use std::any::Any;
 
-use labkv::{ClientId, GetArgs, GetReply, PutAppendArgs, PutAppendReply, SwapArgs, Write};
+use kv_types::{ClientId, GetArgs, GetReply, PutAppendArgs, PutAppendReply, SwapArgs, Write};
 use labtrace::requests::{Action, Reply, Request, ServiceMessage};
 
 pub fn decode(body: &dyn Any) -> Option<ServiceMessage> {

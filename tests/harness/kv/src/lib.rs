@@ -7,6 +7,7 @@
 #[doc(hidden)]
 pub mod decoder;
 mod generators;
+mod handles;
 mod history;
 mod keys;
 mod service;
@@ -21,6 +22,9 @@ mod lock;
 
 pub use self::cluster::{Client, KvCluster, Pending, Use};
 pub use self::generators::{ClientLoad, ClientProfile};
+#[doc(hidden)]
+pub use self::handles::{AnyClient, AnyGuard, AnyLock, Code, code, link};
+pub use self::handles::{MakeService, make_guard};
 pub use self::history::{History, Invocation};
 pub use self::lock::{Doing, Interruption, LEASE, Program, Programs, Refused, Turn};
 #[doc(hidden)]
@@ -30,4 +34,4 @@ pub use self::script::{
 };
 #[doc(hidden)]
 pub use self::script::{Register, model};
-pub use self::service::{KV_SERVICE, MakeService, Service, ServiceChecks};
+pub use self::service::{KV_SERVICE, Service, ServiceChecks};

@@ -7,7 +7,7 @@ use std::time::Duration;
 use harness_core::limits::RAFT_CALL_WITHIN;
 use harness_core::rule::Rule;
 use harness_core::{Context, Violation};
-use labraft::ServerId;
+use raft_types::ServerId;
 
 /// Times one call into a server.
 pub(crate) struct CallTimer<'a> {

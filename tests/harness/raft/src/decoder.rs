@@ -3,12 +3,12 @@
 use std::fmt::{self, Debug, Formatter};
 
 use harness_core::{Decoder, ReplyOutline};
-use labraft::{
-    AppendEntriesReply, ApplyMsg, Bytes, ChangeError, Command, Configuration, Index, PersistentState, Term,
-};
 use labrpc::channel::Receiver;
 use labrpc::{Body, NodeId, World};
 use labtrace::{Entries, EntryId, EventKind, Outline, Saved};
+use raft_types::{
+    AppendEntriesReply, ApplyMsg, Bytes, ChangeError, Command, Configuration, Index, SavedState, Term,
+};
 
 use crate::entry_id::{last_log_entry, previous_entry};
 use crate::message::{RaftReply, RaftRequest};
@@ -20,7 +20,7 @@ pub const DECODER: Decoder = Decoder { request, reply, saved, fact };
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) enum RaftFact {
     /// `start` or `change_configuration` has accepted this command.
-    Took { entry: labraft::EntryId, command: Command },
+    Took { entry: raft_types::EntryId, command: Command },
     /// `get_state` has returned a different result than before.
     State { term: Term, is_leader: bool },
     /// `read_index` has returned this index, or an error (`None`).
@@ -76,7 +76,7 @@ fn shown(command: &Command) -> Bytes {
         .map_or_else(|| command.0.clone(), |voters| format!("{voters:?}").into_bytes().into())
 }
 
-fn entry(labraft::EntryId { index, term }: labraft::EntryId) -> EntryId {
+fn entry(raft_types::EntryId { index, term }: raft_types::EntryId) -> EntryId {
     EntryId { index, term }
 }
 
@@ -116,7 +116,7 @@ fn reply(body: &dyn Body) -> Option<ReplyOutline> {
 
 /// Decodes a saved state. The first `kept` entries of the saved log were already on disk.
 fn saved(body: &dyn Body, kept: usize) -> Option<Saved> {
-    let PersistentState { current_term: term, voted_for: vote, last_included, log } =
+    let SavedState { current_term: term, voted_for: vote, last_included, log } =
         body.as_any().downcast_ref()?;
     let log = log[kept..].iter().map(|entry| (entry.term, shown(&entry.command))).collect();
     Some(Saved { term: *term, vote: *vote, covered: entry(*last_included), kept, log })

@@ -1,6 +1,6 @@
 //! Helpers for the entry IDs that appear in messages and saved states.
 
-use labraft::{AppendEntriesArgs, EntryId, Index, PersistentState, RequestVoteArgs, Term};
+use raft_types::{AppendEntriesArgs, EntryId, Index, RequestVoteArgs, SavedState, Term};
 
 /// The placeholder that precedes the first entry of every log.
 pub const NO_ENTRY: EntryId = entry_id(0, 0);
@@ -33,7 +33,7 @@ pub(crate) fn last_sent_entry(args: &AppendEntriesArgs) -> EntryId {
 
 /// The last entry of a saved log, or of its snapshot if the log is empty.
 #[inline]
-pub(crate) fn last_saved_entry(state: &PersistentState) -> EntryId {
+pub(crate) fn last_saved_entry(state: &SavedState) -> EntryId {
     let term = state.log.last().map_or(state.last_included.term, |entry| entry.term);
     entry_id(state.last_included.index + state.log.len(), term)
 }

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use harness_core::limits::{IDLE_CATCH_UP_WITHIN, IDLE_QUIET_WITHIN};
 use harness_core::{Deadline, Violation, rule};
-use labraft::{EntryId, ServerId, Term};
 use labrpc::thread;
+use raft_types::{EntryId, ServerId, Term};
 
 /// Replication has finished once the followers get only heartbeats for this long, which is more than one interval.
 const QUIET: Duration = Duration::from_millis(250);

@@ -1,10 +1,10 @@
 //! The paper's RPCs, as exchanged between servers.
 
-use labraft::{
+use labrpc::{Body, Request};
+use raft_types::{
     AppendEntriesArgs, AppendEntriesReply, Configuration, InstallSnapshotArgs, InstallSnapshotReply,
     RequestVoteArgs, RequestVoteReply, Term,
 };
-use labrpc::{Body, Request};
 
 /// A request between servers.
 #[derive(Clone, Debug)]

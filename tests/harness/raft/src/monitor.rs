@@ -5,11 +5,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use harness_core::{Context, Incarnation, Nodes, Observers, Scope, Violation, rule};
-use labraft::{
-    ApplyMsg, Bytes, Command, Configuration, EntryId, Index, InstallSnapshotArgs, PersistentState, ServerId,
-    Term,
-};
 use labrpc::{Body, Event, Leg, Message, NodeId, Observer, What, World};
+use raft_types::{
+    ApplyMsg, Bytes, Command, Configuration, EntryId, Index, InstallSnapshotArgs, SavedState, ServerId, Term,
+};
 
 use crate::checks::{
     Checks, Costs, ElectionHistory, Heartbeats, HintInRange, InformationFlow, RaftEvent, Replication,
@@ -159,7 +158,7 @@ impl Monitor {
     }
 
     /// Records the state of a modelled peer, whose first `kept` entries are unchanged.
-    pub(crate) fn model_saved(&self, peer: ServerId, state: &PersistentState, kept: usize) {
+    pub(crate) fn model_saved(&self, peer: ServerId, state: &SavedState, kept: usize) {
         self.check_by(|inner| inner.checkers.checks.assume_saved(peer, state, kept));
     }
 
@@ -374,7 +373,7 @@ impl Monitor {
         }
     }
 
-    fn saved(&self, by: Incarnation, state: &PersistentState, kept: usize, blob: Option<&Bytes>) {
+    fn saved(&self, by: Incarnation, state: &SavedState, kept: usize, blob: Option<&Bytes>) {
         let snapshot = blob.map(Configuration::detach);
         if let Some(snapshot) = &snapshot {
             self.note_snapshot(state.last_included.index, snapshot);
@@ -493,6 +492,6 @@ impl Observer for Monitor {
     }
 }
 
-fn state_of(body: &dyn Body) -> Option<&PersistentState> {
+fn state_of(body: &dyn Body) -> Option<&SavedState> {
     body.as_any().downcast_ref()
 }

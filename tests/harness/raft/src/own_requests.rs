@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use harness_core::{Violation, node_of, rule};
-use labraft::{AppendEntriesArgs, InstallSnapshotArgs, RequestVoteArgs};
 use labrpc::{Event, Leg, Observer, Request, What};
+use raft_types::{AppendEntriesArgs, InstallSnapshotArgs, RequestVoteArgs};
 
 use crate::script::S0;
 

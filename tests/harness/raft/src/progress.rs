@@ -5,8 +5,8 @@ use std::rc::{Rc, Weak};
 use std::time::Duration;
 
 use harness_core::limits::{LEADER_AT_LAST, POLL_INTERVAL};
-use labraft::Index;
 use labrpc::{Event, Observer};
+use raft_types::Index;
 
 use crate::checks::FutileReplies;
 use crate::monitor::Monitor;

@@ -3,11 +3,11 @@
 //! Checks and tests compute with these numbers, so this check sees each output of a server before they do.
 
 use harness_core::{Context, Scope, Violation, rule};
-use labraft::{
-    AppendEntriesArgs, AppendEntriesReply, ApplyMsg, Command, EntryId, Index, InstallSnapshotArgs,
-    InstallSnapshotReply, PersistentState, RequestVoteArgs, RequestVoteReply, Term,
-};
 use labrpc::{Event, Message, NodeId, Observer, What};
+use raft_types::{
+    AppendEntriesArgs, AppendEntriesReply, ApplyMsg, Command, EntryId, Index, InstallSnapshotArgs,
+    InstallSnapshotReply, RequestVoteArgs, RequestVoteReply, SavedState, Term,
+};
 
 use crate::decoder::RaftFact;
 
@@ -157,7 +157,7 @@ impl Observer for Ranges {
         match event.what {
             What::Sent(message) => self.check_message(message),
             What::Saved { node, body, .. } => {
-                let Some(state) = body.as_any().downcast_ref::<PersistentState>() else { return };
+                let Some(state) = body.as_any().downcast_ref::<SavedState>() else { return };
                 let output = self.output(*node, "saved a state");
                 output.term("current_term", state.current_term);
                 output.index("last_included.index", state.last_included.index);

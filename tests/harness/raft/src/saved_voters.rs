@@ -4,9 +4,9 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use harness_core::{Context, Observers};
-use labraft::{Bytes, Configuration, Index, PersistentState, ServerId, Term};
 use labrpc::{Event, Observer, What};
 use labtrace::{SavedVoters, micros};
+use raft_types::{Bytes, Configuration, Index, SavedState, ServerId, Term};
 
 /// The checks must come after `observers`, so that the trace has the save that a check rejects.
 pub(crate) fn record_voters(context: &Context, initial: Configuration, observers: &Observers) {
@@ -52,7 +52,7 @@ impl Observer for VoterRecorder {
 }
 
 impl VoterRecorder {
-    fn saved(&self, server: ServerId, state: &PersistentState, snapshot: Option<&Bytes>) {
+    fn saved(&self, server: ServerId, state: &SavedState, snapshot: Option<&Bytes>) {
         let disk = &mut self.disks.borrow_mut()[server];
         if let Some(snapshot) = snapshot {
             disk.attached = Configuration::attached_to(snapshot).unwrap_or(self.initial);

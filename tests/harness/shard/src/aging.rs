@@ -1,8 +1,8 @@
 //! Fills each of a shard's tables with a thousand clients, and lets an outage last.
 
 use harness_core::cases::is_extreme;
-use labshard::transactions::{DecideArgs, Decision, ResolveArgs, Served, TransactionId, Vote};
-use labshard::{ExecuteArgs, ShardId, shard_of};
+use shard_types::transactions::{DecideArgs, Decision, ResolveArgs, Served, TransactionId, Vote};
+use shard_types::{ExecuteArgs, ShardId, shard_of};
 
 use crate::script::{GroupScript, put_to};
 use crate::transactions::{attempt_of, prepare_of, put};

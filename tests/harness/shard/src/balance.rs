@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use harness_core::{Violation, rule};
-use labshard::{Config, GroupId, SHARDS};
+use shard_types::{Config, GroupId, SHARDS};
 
 /// Checks that `next` has the next configuration number.
 pub(super) fn check_number(last: Option<Config>, next: Config) -> Result<(), Violation> {

@@ -6,14 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use harness_core::{Context, Nodes, Violation, rule};
-use labkv::{GetArgs, GetReply, SwapArgs};
+use kv_types::{GetArgs, GetReply, SwapArgs};
 use labrpc::{Event, Leg, Message, NodeId, Observer, What};
-use labshard::{
+use labtrace::analysis::Witness;
+use labtrace::{ShardChange, ShardEvent};
+use shard_types::{
     Action, CONFIGURATIONS, Content, ExecuteArgs, GroupId, Line, Outcome, SHARDS, ShardId, Write,
     WrongLeader, shard_of,
 };
-use labtrace::analysis::Witness;
-use labtrace::{ShardChange, ShardEvent};
 
 use crate::fake_servers::FakeServers;
 use crate::migrations::{Migrations, MoveRequest, Step, move_request_in};

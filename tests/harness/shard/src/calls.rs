@@ -6,7 +6,7 @@ use harness_core::limits::{HINDERED_CALL_WITHIN, POLL_INTERVAL, SHARD_CALL_WITHI
 use harness_core::rule::{self, Rule};
 use harness_core::{Deadline, Task, Violation, blocking_line, has_visible_fault};
 use labrpc::{Handlers, NodeId, Peer, ThreadRole, WaitReason};
-use labshard::Directory;
+use shard_types::Directory;
 
 use crate::ShardCluster;
 

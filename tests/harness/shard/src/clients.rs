@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
+use crate::handles::{ClientHandle, code};
 use harness_core::limits::{OPERATION_TIME, SHARD_CALL_WITHIN};
 use harness_core::{Violation, rule};
 use harness_kv::{History, Invocation, ServiceChecks};
 use labcheck::KvInput;
 use labrpc::NodeId;
-use labshard::{GroupId, ShardId, shard_of};
-use shard_adapter::ClientHandle;
+use shard_types::{GroupId, ShardId, shard_of};
 
 use crate::call_log::{Asked, CallLog};
 use crate::{Job, ShardCluster};
@@ -101,7 +101,7 @@ impl ShardCluster {
         Client {
             node,
             number,
-            code: self.make(node, ClientHandle::make),
+            code: self.make(node, code().make_client),
             history: self.history.clone(),
             call_log: self.call_log.clone(),
             checks: self.checks.clone(),
@@ -111,7 +111,7 @@ impl ShardCluster {
     /// Starts a new client on the node of one that has crashed.
     pub fn restart_client(&self, client: &Client) -> Client {
         self.world.forget_crashes(client.node);
-        Client { code: self.make(client.node, ClientHandle::make), ..client.clone() }
+        Client { code: self.make(client.node, code().make_client), ..client.clone() }
     }
 
     /// Has thousands of clients write once each, so that `sequence_numbers.rs` compares their IDs. The history omits them.
@@ -124,7 +124,7 @@ impl ShardCluster {
             // A timeout only makes the sample smaller.
             let _ = self.world.on_named(node, "caller", SHARD_CALL_WITHIN, move || {
                 for client in 0..CLIENTS_PER_NODE {
-                    ClientHandle::make(store.clone(), groups.clone())
+                    (code().make_client)(store.clone(), groups.clone())
                         .put("ids0", &format!("{number}.{client}"));
                 }
             });

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use crate::handles::{ControllerHandle, code};
 use harness_core::limits::POLL_INTERVAL;
 use harness_core::{Violation, rule};
-use labkv::PutAppendArgs;
+use kv_types::PutAppendArgs;
 use labrpc::{NodeId, Peer, Request, thread};
-use labshard::{
+use shard_types::{
     CONFIGURATIONS, ClientId, Config, DeleteArgs, FreezeArgs, GroupId, InstallArgs, Write, WrongLeader,
 };
-use shard_adapter::ControllerHandle;
 
 use crate::balance::{check_even, check_few_moves, check_groups, check_number};
 use crate::call_log::{Asked, CallLog};
@@ -34,7 +34,7 @@ impl ShardCluster {
     }
 
     pub(super) fn controller_on(&self, node: NodeId) -> Controller {
-        Controller { node, code: self.make(node, ControllerHandle::make) }
+        Controller { node, code: self.make(node, code().make_controller) }
     }
 
     /// Starts a controller and calls `change` with these groups.
@@ -49,7 +49,7 @@ impl ShardCluster {
         let what = format!("divide({}, {among:?})", last.map_or("None".into(), |last| format!("`{last}`")));
         let (groups, context) = (among.clone(), self.call_log.context.clone());
         let next = self.wait(self.begin(self.kit, &what, rule::CONTROLLER_RETURNS, move || {
-            context.call("divide", || ControllerHandle::divide(last, &groups))
+            context.call("divide", || (code().divide)(last, &groups))
         }));
         let which = if last.is_none() { "first" } else { "later" };
         self.call_log.context.probe(format_args!("{which} division among {}", among.len()));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use labrpc::Message;
-use labshard::{Action, Content, ExecuteArgs, Line, SHARDS, Write, shard_of};
+use shard_types::{Action, Content, ExecuteArgs, Line, SHARDS, Write, shard_of};
 
 use crate::call_log::{Answer, Asked, CallLog, kind_of};
 use crate::keys::ODD_KEYS;

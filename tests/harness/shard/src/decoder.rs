@@ -3,13 +3,13 @@
 use std::any::Any;
 
 use harness_kv::decoder::operation;
-use labshard::transactions::{
+use labtrace::requests::{self, Action, Attempt, Reply, Request, ServiceMessage};
+use shard_types::transactions::{
     DecideArgs, Decision, LockHolderArgs, Operation, PrepareArgs, ResolveArgs, Served, TransactionId, Vote,
 };
-use labshard::{
+use shard_types::{
     Content, DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, Outcome, Write, WrongLeader, shard_of,
 };
-use labtrace::requests::{self, Action, Attempt, Reply, Request, ServiceMessage};
 
 pub fn decode(body: &dyn Any) -> Option<ServiceMessage> {
     let own = request(body).map(ServiceMessage::Request).or_else(|| reply(body).map(ServiceMessage::Reply));
@@ -19,7 +19,7 @@ pub fn decode(body: &dyn Any) -> Option<ServiceMessage> {
 
 fn request(body: &dyn Any) -> Option<Request> {
     if let Some(ExecuteArgs { key, action, client, number }) = body.downcast_ref() {
-        let write = if let labshard::Action::Write(write) = action { Some(write) } else { None };
+        let write = if let shard_types::Action::Write(write) = action { Some(write) } else { None };
         return Some(Request { shard: Some(shard_of(key)), ..operation(key, write, *client, *number) });
     }
     if let Some(LockHolderArgs { key }) = body.downcast_ref() {

@@ -5,14 +5,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use labkv::{GetArgs, PutAppendArgs, SwapArgs};
+use kv_types::{GetArgs, PutAppendArgs, SwapArgs};
 use labrpc::Handlers;
-use labshard::transactions::LockHolderArgs;
-use labshard::{
+use parking_lot::Mutex;
+use shard_types::transactions::LockHolderArgs;
+use shard_types::{
     Action, CONFIGURATIONS, ClientId, Content, DeleteArgs, ExecuteArgs, FreezeArgs, GroupId, InstallArgs,
     Outcome, ShardId, Write, WrongLeader, shard_of,
 };
-use parking_lot::Mutex;
 
 use crate::migrations::Step;
 

@@ -5,12 +5,12 @@ use std::time::Duration;
 use harness_core::limits::ANSWER_WITHIN;
 use harness_core::nemesis::{Mix, Storm, scaled_stalls};
 use harness_core::{Fact, Load};
-use labkv::{PutAppendArgs, SwapArgs};
+use kv_types::{PutAppendArgs, SwapArgs};
 use labrpc::channel::{self, Receiver};
 use labrpc::{
     Disk, Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, NodeId, Request, Stream, unreliable,
 };
-use labshard::{Config, DeleteArgs, ExecuteArgs, FreezeArgs, GroupId, InstallArgs};
+use shard_types::{Config, DeleteArgs, ExecuteArgs, FreezeArgs, GroupId, InstallArgs};
 
 use crate::{Controller, Job, SERVERS, ShardCluster};
 

@@ -1,7 +1,7 @@
 //! The keys of a workload, and the shards that they are in.
 
 use labrpc::Stream;
-use labshard::{SHARDS, ShardId};
+use shard_types::{SHARDS, ShardId};
 
 /// A key in each shard that a careless encoding or lookup would mishandle.
 pub(super) const ODD_KEYS: [&str; SHARDS] =
@@ -26,7 +26,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use labrpc::Purpose;
-    use labshard::shard_of;
+    use shard_types::shard_of;
 
     use super::*;
 

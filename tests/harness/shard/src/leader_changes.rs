@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 
 use harness_core::limits::{AGREED_POLL, HEARTBEAT_GAP_MAX};
-use labraft::ServerId;
-use labshard::{GroupId, ShardId};
+use raft_types::ServerId;
+use shard_types::{GroupId, ShardId};
 
 use crate::{SERVERS, ShardCluster, X, Y};
 

@@ -33,6 +33,7 @@ mod calls;
 mod clients;
 mod controllers;
 mod faults;
+mod handles;
 mod progress;
 mod scenarios;
 mod transactions;
@@ -52,18 +53,18 @@ use harness_kv::{History, KV_SERVICE, Service, ServiceChecks};
 use harness_raft::{Cluster, Monitor};
 use labcheck::KvInput;
 use labrpc::{Event, Handlers, NodeId, Observer, Peer, Purpose, Stream, What, World, thread};
-use labshard::{
+use shard_types::{
     Action, Config, DeleteArgs, Directory, ExecuteArgs, GroupId, InstallArgs, Outcome, WrongLeader,
 };
 
 use self::call_log::CallLog;
-#[doc(hidden)]
-pub use labshard::SOURCE_FILES;
 
 pub use self::calls::{Description, Job};
 pub use self::clients::Client;
 pub use self::controllers::Controller;
 use self::fake_servers::FakeServers;
+#[doc(hidden)]
+pub use self::handles::{AnyClient, AnyController, Code, code, link};
 use self::lines_in_flight::LinesInFlight;
 #[doc(hidden)]
 pub use self::model::ShardWorkload;
@@ -99,7 +100,7 @@ const SERVERS: usize = 3;
 
 /// The service that each group runs.
 pub const SHARD_SERVICE: Service = Service {
-    make: shard_adapter::make_server,
+    make: handles::make_server,
     is_write: |request| match request.downcast_ref::<ExecuteArgs>() {
         Some(args) => args.action != Action::Get,
         None => request.is::<InstallArgs>() || request.is::<DeleteArgs>(),
@@ -108,7 +109,7 @@ pub const SHARD_SERVICE: Service = Service {
 };
 
 /// Like [`SHARD_SERVICE`], for servers that must also handle the requests of transactions.
-pub const TRANSACTION_SERVICE: Service = Service { make: shard_adapter::make_participant, ..SHARD_SERVICE };
+pub const TRANSACTION_SERVICE: Service = Service { make: handles::make_participant, ..SHARD_SERVICE };
 
 fn is_refusal<T: 'static>(reply: &dyn Any) -> bool {
     reply.downcast_ref::<Result<T, WrongLeader>>().is_some_and(Result::is_err)
@@ -316,7 +317,7 @@ impl ShardCluster {
         }
         let illegal = self.history.borrow().judge();
         if let Some((violation, key)) = illegal {
-            self.call_log.fail(violation, Some(labshard::shard_of(&key)));
+            self.call_log.fail(violation, Some(shard_types::shard_of(&key)));
         }
     }
 

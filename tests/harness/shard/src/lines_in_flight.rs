@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use harness_core::limits::POLL_INTERVAL;
-use labkv::{PutAppendArgs, SwapArgs};
+use kv_types::{PutAppendArgs, SwapArgs};
 use labrpc::{Event, Leg, NodeId, Observer, Request, What};
 
 use crate::ShardCluster;

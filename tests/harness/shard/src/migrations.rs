@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display, Formatter};
 
 use harness_core::{Violation, rule};
-use labshard::{Config, Content, DeleteArgs, FreezeArgs, GroupId, InstallArgs, Line, ShardId};
+use shard_types::{Config, Content, DeleteArgs, FreezeArgs, GroupId, InstallArgs, Line, ShardId};
 
 use crate::balance::check_change;
 

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use labcheck::KvInput;
-use labshard::{Config, GroupId, SHARDS, ShardId};
+use shard_types::{Config, GroupId, SHARDS, ShardId};
 
 use crate::migrations::Step;
 use crate::{Client, Job, ShardCluster};

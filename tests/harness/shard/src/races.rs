@@ -4,7 +4,7 @@ use harness_core::cases;
 use harness_core::preemptions::{BEYOND_A_TIMEOUT, BRIEFLY, Preemptions};
 use harness_kv::{Register, ServiceScript};
 use labrpc::NodeId;
-use labshard::{Action, Content, ExecuteArgs, InstallArgs, Outcome, SHARDS, ShardId};
+use shard_types::{Action, Content, ExecuteArgs, InstallArgs, Outcome, SHARDS, ShardId};
 
 use crate::ShardCluster;
 use crate::script::{append_to, put_to};

@@ -5,8 +5,8 @@
 use harness_core::Fact;
 use labcheck::KvInput;
 use labrpc::{Effect, Kinds, LinkRule, LinkRuleId, Links, NodeId, Request};
-use labshard::transactions::{DecideArgs, LockHolderArgs, Operation, PrepareArgs, ResolveArgs};
-use labshard::{DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, ShardId};
+use shard_types::transactions::{DecideArgs, LockHolderArgs, Operation, PrepareArgs, ResolveArgs};
+use shard_types::{DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, ShardId};
 
 use crate::{Client, Job, ShardCluster, X, Y, get};
 

@@ -11,8 +11,8 @@ use harness_kv::Invocation;
 use harness_raft::Cluster;
 use labcheck::{KvInput, check_kv};
 use labrpc::{InFlight, NodeId, Observer};
-use labshard::transactions::Operation;
-use labshard::{GroupId, Write};
+use shard_types::transactions::Operation;
+use shard_types::{GroupId, Write};
 
 use crate::transactions::Transactions;
 use crate::{Client, Controller, Decisions, Job, Setup, ShardCluster};

@@ -9,9 +9,9 @@ use harness_core::rule::{self, Rule};
 use harness_core::{cases, node_of};
 use harness_kv::ServiceScript;
 use harness_raft::heartbeat;
-use labraft::{AppendEntriesArgs, InstallSnapshotArgs, PersistentState, Term};
 use labrpc::{Request, Stalls};
-use labshard::{
+use raft_types::{AppendEntriesArgs, InstallSnapshotArgs, SavedState, Term};
+use shard_types::{
     Action, ClientId, Content, DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, Outcome, SHARDS, ShardId,
     Write, WrongLeader,
 };
@@ -41,7 +41,7 @@ pub struct GroupScript<'a> {
     /// The role that S0 has had since its disk was wiped; `None` if the disk was never wiped.
     role: Option<&'static str>,
     /// S0's disk just after its first shards were installed.
-    first_state: PersistentState,
+    first_state: SavedState,
     /// What [`GroupScript::make_snapshot`] has appended.
     filling: String,
 }
@@ -70,7 +70,7 @@ fn samples(shard: ShardId, seed: u64) -> [(String, String); 3] {
 impl GroupScript<'_> {
     /// Makes S0 the leader, and installs these new shards for configuration 1.
     pub fn serving<'a>(script: &'a mut ServiceScript, shards: &[ShardId]) -> GroupScript<'a> {
-        let (term, first_state) = (script.raft.elect(), PersistentState::default());
+        let (term, first_state) = (script.raft.elect(), SavedState::default());
         let mut group =
             GroupScript { term, script, number: 0, role: None, first_state, filling: String::new() };
         group.raft.setup(|| shards.iter().for_each(|&shard| group.install(shard, 1, &Content::default())));

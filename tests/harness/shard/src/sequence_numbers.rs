@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use harness_core::{Violation, rule};
 use labrpc::NodeId;
-use labshard::{Action, ClientId, ExecuteArgs, ShardId, Write, shard_of};
+use shard_types::{Action, ClientId, ExecuteArgs, ShardId, Write, shard_of};
 
 /// The first request of a write, and its sender.
 type FirstRequest = (NodeId, Rc<ExecuteArgs>);

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use harness_core::rule;
 use harness_raft::Monitor;
-use labraft::Index;
 use labrpc::{Event, Leg, What};
-use labshard::{Content, GroupId, WrongLeader};
+use raft_types::Index;
+use shard_types::{Content, GroupId, WrongLeader};
 
 use crate::migrations::{MoveRequest, move_request_in};
 

@@ -3,7 +3,7 @@
 //! The cases rotate with the seed: each step, with its requests or only its replies lost.
 
 use labrpc::{Effect, Kinds, Leg, LinkRule, Links, Request};
-use labshard::{DeleteArgs, FreezeArgs, GroupId, InstallArgs};
+use shard_types::{DeleteArgs, FreezeArgs, GroupId, InstallArgs};
 
 use crate::{Controller, LONG_OUTAGE_MS, ShardCluster};
 

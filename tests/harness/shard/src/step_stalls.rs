@@ -7,7 +7,7 @@ use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
 use labrpc::{Event, Leg, Observer, Purpose, Request, Stream, What, World};
-use labshard::{DeleteArgs, ExecuteArgs, FreezeArgs};
+use shard_types::{DeleteArgs, ExecuteArgs, FreezeArgs};
 
 /// The fraction of steps that trigger a stall.
 const SHARE: f64 = 0.5;

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use harness_raft::{Access, Clients, Cluster, re_elections, suspend_across_changes};
 use labcheck::KvInput;
-use labraft::ServerId;
 use labrpc::{Effect, Leg, NodeId, Request};
-use labshard::{Config, ExecuteArgs, GroupId};
+use raft_types::ServerId;
+use shard_types::{Config, ExecuteArgs, GroupId};
 
 use crate::{Client, Job, ShardCluster, X, Y};
 

@@ -8,7 +8,7 @@ use harness_core::{Load, Profile, Workload, rule};
 use harness_kv::ClientProfile;
 use labcheck::KvInput;
 use labrpc::Purpose;
-use labshard::{GroupId, SHARDS, ShardId};
+use shard_types::{GroupId, SHARDS, ShardId};
 
 use crate::keys::draw_keys;
 use crate::{Client, Description, ShardCluster};

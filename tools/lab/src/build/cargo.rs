@@ -25,6 +25,9 @@ use crate::terminal::progress::Progress;
 use crate::terminal::{self, fitted, interrupt};
 use crate::threads;
 
+/// The package with the kit's stages.
+pub(super) const LIBRARY: &str = "harness-stages";
+
 /// The relevant parts of a line of cargo's output.
 #[derive(Deserialize)]
 struct CargoMessage {
@@ -148,6 +151,10 @@ impl Failed {
         }
     }
 
+    fn is_in_library(&self) -> bool {
+        matches!(&self.error, Error::DoesNotCompile { package, .. } if package == LIBRARY)
+    }
+
     /// The package at fault, if it is one of the `traced` ones.
     pub(super) fn traced_package(&self, traced: &[&str]) -> Option<&str> {
         match &self.error {
@@ -196,7 +203,8 @@ pub(super) fn with_recovery(
     }
     if let Err(failed) = &mut result {
         failed.blame_machine(kit);
-        if !matches!(failed.error, Error::Machine(_)) && failed.traced_package(traced).is_none() {
+        let is_repeated = failed.traced_package(traced).is_some() || failed.is_in_library();
+        if !matches!(failed.error, Error::Machine(_)) && !is_repeated {
             show(&failed.held, log);
         }
     }
@@ -209,8 +217,30 @@ pub(super) fn with_recovery(
     result
 }
 
+/// Builds like [`with_recovery`], and returns the compiler's errors; none if the build succeeds.
+pub(super) fn errors_of(
+    kit: &Kit,
+    what: &'static str,
+    command: impl Fn() -> Command,
+) -> Result<Vec<LocatedError>, Error> {
+    match with_recovery(kit, what, command, &[], Some(&mut String::new())) {
+        Ok(_) => Ok(Vec::new()),
+        Err(Failed { error: Error::DoesNotCompile { package, .. }, located_errors, .. })
+            if package != LIBRARY =>
+        {
+            Ok(located_errors)
+        }
+        Err(failed) => Err(failed.error),
+    }
+}
+
+pub(super) fn message_format(for_humans: bool) -> &'static str {
+    // Colours are stripped later if the terminal does not support them.
+    if for_humans { "--message-format=json-diagnostic-rendered-ansi" } else { "--message-format=json" }
+}
+
 /// Adds diagnostics to the `log`, or else prints them.
-pub(super) fn show(text: &str, log: Option<&mut String>) {
+fn show(text: &str, log: Option<&mut String>) {
     match log {
         Some(log) => log.push_str(text),
         // If standard error is closed, the exit code still reports the result.
@@ -340,7 +370,9 @@ fn read_messages(
             if let Some(fix) = error.known_fix() {
                 text.insert_str(0, &fitted(&format!("hint: {fix}\n"), terminal::width()));
             }
-            if is_error || (is_verbose && is_students_crate(&package)) {
+            // If the stages do not compile as a library, they are built again as programs.
+            let is_final = package != LIBRARY || !is_in_source;
+            if (is_error && is_final) || (is_verbose && is_students_crate(&package)) {
                 on_diagnostic(&text, is_in_source);
             }
             if is_error {
@@ -407,8 +439,9 @@ fn failure(what: &str, first_error: Option<FirstError>, said: &str) -> Failed {
             return Error::CompilerEnded { package, text, is_certain: false }.into();
         }
         let is_students = is_students_crate(&package);
+        let is_doubtful = !is_students && package != LIBRARY;
         let failed = Failed::from(Error::DoesNotCompile { package, is_students });
-        return Failed { first_error: Some(error.into()), is_doubtful: !is_students, ..failed };
+        return Failed { first_error: Some(error.into()), is_doubtful, ..failed };
     }
     if let Some((package, ending)) = compiler_that_ended(said) {
         let text = format!("the compiler {ending} while compiling {package}");

@@ -6,13 +6,15 @@ use std::process::Command;
 use labgrading::scenario::{STAGES, Settings, StageRules};
 use labgrading::{Lab, lab_of};
 
-use super::{LocatedError, check_statically, errors_of, force_rebuild, message_format, tracing};
+use super::cargo::{LocatedError, errors_of, message_format};
+use super::programs::PACKAGES;
+use super::{check_statically, force_rebuild, tracing};
 use crate::error::Error;
 use crate::kit::{Code, Kit, ungraded};
 use crate::run::scenario::read_scenario;
 use crate::students::up_to_lab;
 
-const PACKAGE: &str = "labscenario";
+const PROGRAM: &str = "labscenario";
 
 /// What messages call the binary.
 const WHAT: &str = "the cluster";
@@ -109,15 +111,15 @@ pub fn compile_errors(kit: &Kit, code: Code, subject: Subject) -> Result<Vec<Loc
 fn compile(kit: &Kit, code: Code, subject: Subject, log: Option<&mut String>) -> Result<PathBuf, Error> {
     let for_humans = log.is_none();
     let command = |features: &[String]| command(kit, code, subject, features, for_humans);
-    let program = tracing::build(kit, code, subject.labs(), WHAT, command, log)?.programs.remove(PACKAGE);
-    program.ok_or_else(|| Error::Kit(format!("cargo did not build the binary {PACKAGE}")))
+    let program = tracing::build(kit, code, subject.labs(), WHAT, command, log)?.programs.remove(PROGRAM);
+    program.ok_or_else(|| Error::Kit(format!("cargo did not build the binary {PROGRAM}")))
 }
 
 fn command(kit: &Kit, code: Code, subject: Subject, features: &[String], for_humans: bool) -> Command {
     let mut cargo = kit.cargo();
-    cargo.args(["build", "--package", PACKAGE, "--bin", PACKAGE, message_format(for_humans)]).args(features);
-    cargo.arg("--no-default-features");
-    // `labscenario` has a feature for each lab above Raft.
+    cargo.args(["build", "--bin", PROGRAM, message_format(for_humans)]).args(PACKAGES).args(features);
+    cargo.args(["--no-default-features", "--features=scenarios"]);
+    // The package has a feature for each lab above Raft.
     cargo.args(subject.labs()[1..].iter().map(|lab| format!("--features={}", lab.short_name())));
     cargo.args(code.feature.iter().flat_map(|feature| ["--features", feature]));
     cargo

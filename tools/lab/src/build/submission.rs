@@ -6,7 +6,7 @@ use std::path::Path;
 use labgrading::{Catalog, Lab, Stage, files_under, is_of_module};
 
 use super::cargo::with_recovery;
-use super::command;
+use super::programs::{Layout, command};
 use crate::error::Error;
 use crate::kit::{Code, Kit, pristine};
 use crate::os::archive::Files;
@@ -36,7 +36,8 @@ pub(crate) fn first_broken_lab(
         if stages.is_empty() {
             continue;
         }
-        let check = || command(&copy, &["check", "--offline"], &stages, Code::STUDENT, false);
+        let check =
+            || command(&copy, &["check", "--offline"], &stages, Layout::Separate, Code::STUDENT, false);
         let mut errors = String::new();
         match with_recovery(&copy, "your submission", check, &[], Some(&mut errors))
             .map_err(|failed| failed.error)

@@ -36,20 +36,6 @@ pub(super) struct Build {
     pub(super) warning: Option<String>,
 }
 
-impl Build {
-    /// Adds the build of a lower lab.
-    pub(super) fn add(&mut self, other: Build) {
-        self.programs.extend(other.programs);
-        self.in_use.extend(other.in_use);
-        for package in other.untraced {
-            if !self.untraced.contains(&package) {
-                self.untraced.push(package);
-            }
-        }
-        self.warning = self.warning.take().or(other.warning);
-    }
-}
-
 /// Runs the cargo command that `command` returns, for features that trace as many of the student's `labs` as possible.
 pub(super) fn build<'a>(
     kit: &Kit,

@@ -65,13 +65,18 @@ impl Binaries {
     ///
     /// If a binary cannot be copied.
     pub fn copied_to(mut self, folder: &Path) -> Result<Binaries, Error> {
+        // Stages may share a program. Its copy is named after the first of them.
+        let mut copies = BTreeMap::new();
         for (stage, program) in &mut self.programs {
-            let copy = folder.join(stage).with_extension(EXE_EXTENSION);
-            // macOS kills a program whose file has been overwritten in place.
-            let _ = fs::remove_file(&copy);
-            let copied = fs::create_dir_all(folder).and_then(|()| fs::copy(&program, &copy));
-            copied.map_err(|error| Error::file("copy", program, &error))?;
-            *program = copy;
+            if !copies.contains_key(program) {
+                let copy = folder.join(stage).with_extension(EXE_EXTENSION);
+                // macOS kills a program whose file has been overwritten in place.
+                let _ = fs::remove_file(&copy);
+                let copied = fs::create_dir_all(folder).and_then(|()| fs::copy(&program, &copy));
+                copied.map_err(|error| Error::file("copy", program, &error))?;
+                copies.insert(program.clone(), copy);
+            }
+            *program = copies[program].clone();
         }
         Ok(self)
     }

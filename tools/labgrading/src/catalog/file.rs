@@ -266,6 +266,7 @@ impl StageEntry {
         let file = file.or_else(|| Some(format!("{}.rs", lab.modules.first()?))).unwrap_or_default();
         let of_lab = if lab.builds_on.is_some() { Scope::Service } else { Scope::Snapshots };
         let scope = scope.or(released::scope(&id)).unwrap_or(of_lab);
+        let package = released::package(package);
         let requires = requires.unwrap_or_else(|| released::requires(&id));
         let is_name = |name: &str| {
             !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_')

@@ -78,6 +78,11 @@ pub(super) fn scope(stage: &str) -> Option<Scope> {
     }
 }
 
+/// The package of a stage's tests. Earlier catalogues name `labshard` for lab 4, whose tests are in `tests`.
+pub(super) fn package(listed: String) -> String {
+    if listed == "labshard" { "harness".into() } else { listed }
+}
+
 /// The default requirements, for a stage that lists none.
 pub(super) fn requires(stage: &str) -> Vec<Requirement> {
     let read_index = |package: &str, file: &str, todo: &str| Requirement {

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::Deserialize;
 
 use super::lab::lab_of;
+use super::released::standard_stages;
 use crate::source::{FLAGS, scan};
 
 /// One stage of a lab.
@@ -37,6 +38,19 @@ impl Stage {
     /// The number of the stage's lab, such as `2`.
     pub fn lab(&self) -> &str {
         lab_of(&self.id)
+    }
+
+    /// The feature of `harness-stages` that compiles this stage; `None` for a stage that a course has added.
+    pub fn library_feature(&self) -> Option<&'static str> {
+        let feature = match self.lab() {
+            "2" => "raft",
+            "3" => "kv",
+            _ => "shard",
+        };
+        let is_kits = standard_stages().any(|id| id == self.id)
+            && self.package == "harness"
+            && self.binary == format!("{feature}_{}", self.id);
+        is_kits.then_some(feature)
     }
 
     /// True if the student's `files` define a function or a flag that this stage requires, and no earlier one does. `None`

@@ -31,7 +31,7 @@ use labtrace::Verdict;
 use self::report::FAULTS;
 use self::script::{DURATION, Stage};
 use self::space::{Candidate, Fault, Kind, Pass, passes};
-pub use self::worker::serve_search;
+pub(crate) use self::worker::serve_search;
 use self::worker::{NoReply, Workers};
 use self::workloads::Workload;
 use crate::events::Wanted;
@@ -40,10 +40,12 @@ use crate::support::Support;
 /// The number of runs between progress reports.
 const PROGRESS_EVERY: usize = 100;
 
-#[cfg(feature = "kv")]
-const HAS_READ_ONLY_REQUESTS: bool = labkv::HAS_READ_INDEX;
-#[cfg(not(feature = "kv"))]
-const HAS_READ_ONLY_REQUESTS: bool = false;
+fn has_read_only_requests() -> bool {
+    #[cfg(feature = "kv")]
+    return harness_kv::code().has_read_index;
+    #[cfg(not(feature = "kv"))]
+    false
+}
 
 /// The parameters of a search, which `cargo lab search --help` describes.
 #[derive(Args, Debug)]
@@ -289,9 +291,9 @@ impl Explorer<'_> {
             Some("a command reaches a `todo!`; run cargo lab test 2b")
         } else if self.stage.has(Feature::Restarts) && !self.support.restart {
             Some("the servers save nothing; run cargo lab test 2c")
-        } else if self.stage.has(Feature::ReadIndex) && !labraft::HAS_READ_INDEX {
+        } else if self.stage.has(Feature::ReadIndex) && !harness_raft::code().has_read_index {
             Some("there is no `read_index`; run cargo lab test 2e")
-        } else if self.stage.has(Feature::ReadOnlyRequests) && !HAS_READ_ONLY_REQUESTS {
+        } else if self.stage.has(Feature::ReadOnlyRequests) && !has_read_only_requests() {
             Some("a get does not call `read_index`; run cargo lab test 3c")
         } else {
             None

@@ -5,7 +5,7 @@ use std::fmt::{self, Display, Formatter};
 use std::time::Duration;
 
 use labgrading::scenario::{Feature, System};
-use labraft::ServerId;
+use raft_types::ServerId;
 
 use super::optional::OptionalWorkload;
 use super::script::{MS, Stage};

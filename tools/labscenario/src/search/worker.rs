@@ -42,7 +42,7 @@ pub(super) struct Reply {
 
 /// Answers a search's requests on standard input until it closes. A search starts the current program with the
 /// argument `worker`, which must call this.
-pub fn serve_search() {
+pub(crate) fn serve_search() {
     static CURRENT: Mutex<Option<Runner>> = Mutex::new(None);
     labrpc::on_fatal(|fatal| CURRENT.lock().iter().for_each(|runner| reply(runner.after_fatal(fatal))));
     for line in io::stdin().lines().map_while(Result::ok) {

@@ -13,13 +13,13 @@ use std::rc::Rc;
 use harness_core::Context;
 use harness_raft::Monitor;
 use labgrading::scenario::{Settings, System as Kind};
-use labraft::Configuration;
+use raft_types::Configuration;
 
 use crate::events::Events;
 use crate::system::System;
 
 /// True if this program has the labs that a scenario needs.
-pub fn is_built(settings: &Settings) -> bool {
+pub(crate) fn is_built(settings: &Settings) -> bool {
     match settings.rules().system {
         Kind::Raft => true,
         Kind::Service | Kind::Lock => cfg!(feature = "kv"),

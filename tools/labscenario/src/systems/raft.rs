@@ -8,7 +8,7 @@ use std::rc::Rc;
 use harness_core::SystemUnderTest;
 use harness_raft::{Cluster, Monitor, Read};
 use labgrading::scenario::Settings;
-use labraft::{ChangeError, ServerId};
+use raft_types::{ChangeError, ServerId};
 
 use crate::nodes::Target;
 use crate::outcome::Skip;

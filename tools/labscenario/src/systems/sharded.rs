@@ -9,7 +9,7 @@ use harness_shard::{Decisions, ScenarioStore, Setup, X, Y, Z, append, expect, ge
 use labcheck::KvInput;
 use labgrading::scenario::{Feature, SHARDS, Settings};
 use labrpc::World;
-use labshard::GroupId;
+use shard_types::GroupId;
 
 use crate::events::Events;
 use crate::nodes::{CONTROLLERS, Layout};
@@ -20,7 +20,7 @@ use crate::system::{System, poll};
 
 const GROUPS: &[GroupId] = &[X, Y, Z];
 
-const _: () = assert!(SHARDS == labshard::SHARDS);
+const _: () = assert!(SHARDS == shard_types::SHARDS);
 
 pub(super) struct Sharded {
     store: ScenarioStore,

@@ -13,7 +13,9 @@ const CARGO_LAB: [&str; 4] = ["lab", "lablauncher", "labmaintain", "labstaff"];
 
 /// Each other program, its `clap` fields that hold a path, and the test that tries what it writes to a path that the
 /// user names. A program that does not derive its parser has no fields.
-const PROGRAMS: [(&str, &str, Option<&str>); 16] = [
+const PROGRAMS: [(&str, &str, Option<&str>); 17] = [
+    ("harness check", "", None),
+    ("harness-programs labscenario", "file out sources", Some("staff/labstaff/tests/kits/outputs.rs")),
     // This benchmark needs a build of its own, so only the function that writes its file is tried.
     ("labbench cluster", "", Some("tools/laboutput/tests/outputs.rs")),
     ("labbench runtime", "", None),
@@ -26,7 +28,6 @@ const PROGRAMS: [(&str, &str, Option<&str>); 16] = [
     ("labplay", "runner scenario sources trace", None),
     ("labquiz", "", None),
     ("labrpc counter", "", None),
-    ("labscenario", "file out sources", Some("staff/labstaff/tests/kits/outputs.rs")),
     ("labstaff seed-target", "", Some("staff/labstaff/tests/it/seed_target.rs")),
     ("labtxn", "", None),
     ("labtxn scale", "", Some("staff/labstaff/tests/kits/outputs.rs")),
@@ -47,7 +48,13 @@ fn every_other_program_and_its_paths_are_classified() {
                     .map(|text| text.as_str().unwrap());
             if ["bin", "example", "bench"].contains(&kind) && !CARGO_LAB.contains(&name) {
                 let program = if package == name { name.into() } else { format!("{package} {name}") };
-                found.insert(program, path_fields(Path::new(main)));
+                // This program only calls its library.
+                let main = if name == "labscenario" {
+                    kit.root().join("tools/labscenario/src/lib.rs")
+                } else {
+                    main.into()
+                };
+                found.insert(program, path_fields(&main));
             }
         }
     }
@@ -60,7 +67,7 @@ fn every_other_program_and_its_paths_are_classified() {
 
 /// The sorted names of the command-line fields that hold a path, in the program with this main file.
 fn path_fields(main: &Path) -> String {
-    let files = match main.parent().filter(|_| main.ends_with("main.rs")) {
+    let files = match main.parent().filter(|_| main.ends_with("main.rs") || main.ends_with("lib.rs")) {
         Some(folder) => labgrading::sources_under(folder).unwrap(),
         None => vec![main.into()],
     };

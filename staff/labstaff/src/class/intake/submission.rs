@@ -169,13 +169,13 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap();
         fs::create_dir_all(folder.path().join("labraft/src")).unwrap();
-        for file in ["labraft/src/raft.rs", "labraft/src/messages.rs", ".clippy.toml"] {
+        for file in ["labraft/src/raft.rs", "labraft/src/persister.rs", ".clippy.toml"] {
             fs::copy(root.join(file), folder.path().join(file)).unwrap();
         }
         let released = student_kit::files(root).unwrap();
         for file in [
             "labraft/src/lib.rs",
-            "labraft/src/configuration.rs",
+            "labraft/types/src/configuration.rs",
             "labrpc/Cargo.toml",
             "licenses/LICENSE-MIT",
         ] {

@@ -4,9 +4,9 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
+use crate::handles::{ClientHandle, make_client};
 use harness_core::limits::ANSWER_WITHIN;
 use harness_core::{Context, Fact, Task, Violation, node_of, rule};
-use kv_adapter::ClientHandle;
 use labcheck::KvInput;
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Handlers, NodeId, Peer, World};
@@ -37,7 +37,7 @@ pub(crate) fn start_client(
     let slot = Slot::default();
     let made = slot.clone();
     let started = world.start(node, ANSWER_WITHIN, move || {
-        *made.lock() = Some(Arc::new(ClientHandle::make(peers)));
+        *made.lock() = Some(Arc::new(make_client(peers)));
         Handlers::new()
     });
     let expected = format!("C{number}'s `make` returns");

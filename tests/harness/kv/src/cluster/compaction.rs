@@ -1,7 +1,7 @@
 //! The premise of the tests about snapshots: the logs grow beyond the limit, however compact the commands are.
 
 use harness_core::limits::AGREED_POLL;
-use labraft::ServerId;
+use raft_types::ServerId;
 
 use super::{Client, KvCluster};
 use crate::service::{LOG_FACTOR_MAX, SNAPSHOT_WITHIN};

@@ -6,9 +6,9 @@ use std::rc::{Rc, Weak};
 use std::time::Duration;
 
 use harness_core::Context;
-use labkv::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write};
-use labraft::{Persister, ServerId};
+use kv_types::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write};
 use labrpc::{Disk, Event, Leg, Observer, What};
+use raft_types::{ServerId, Storage};
 
 use super::request_log::RequestLog;
 use crate::service::ServiceChecks;
@@ -68,8 +68,8 @@ impl RequestProbes {
         }
     }
 
-    fn disk(&self, server: ServerId) -> Persister {
-        Persister::new(Disk::simulated(self.context.nodes().of(server)))
+    fn disk(&self, server: ServerId) -> Storage {
+        Storage::new(Disk::simulated(self.context.nodes().of(server)))
     }
 }
 

@@ -26,14 +26,14 @@ use harness_core::{
     Context, OperationKind, Step, SystemUnderTest, Task, Violation, blocking_line, node_of, rule,
 };
 use harness_raft::{Cluster, Monitor, RaftProgress};
+use kv_types::PutAppendArgs;
 use labcheck::{KvInput, OpId};
-use labkv::PutAppendArgs;
-use labraft::ServerId;
 use labrpc::channel::RecvTimeoutError;
 use labrpc::{
     Disk, Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, NodeId, Request, Stuck, ThreadRole,
     WaitReason, WaitingThread, World,
 };
+use raft_types::ServerId;
 
 use self::client::ClientNode;
 pub use self::client::{Client, Pending};

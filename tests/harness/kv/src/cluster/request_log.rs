@@ -7,10 +7,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use harness_core::{Violation, rule, server_of};
+use kv_types::{ClientId, GetArgs, GetReply, PutAppendArgs, PutAppendReply, SwapArgs};
 use labcheck::OpId;
-use labkv::{ClientId, GetArgs, GetReply, PutAppendArgs, PutAppendReply, SwapArgs};
-use labraft::{AppendEntriesArgs, InstallSnapshotArgs, ServerId, Term};
 use labrpc::{Body, Event, Leg, Message, NodeId, Observer, What};
+use raft_types::{AppendEntriesArgs, InstallSnapshotArgs, ServerId, Term};
 
 use crate::history::History;
 

@@ -3,7 +3,7 @@
 use harness_core::limits::{AGREED_POLL, AGREED_WITHIN, APPLIED_WITHIN};
 use harness_core::rule;
 use labcheck::check_kv;
-use labraft::Index;
+use raft_types::Index;
 
 use super::{Client, KvCluster};
 use crate::history::Invocation;

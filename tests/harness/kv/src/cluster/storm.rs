@@ -2,7 +2,7 @@
 
 use harness_core::nemesis::{self, Storm};
 use harness_core::{FaultControl, SystemUnderTest};
-use labraft::ServerId;
+use raft_types::ServerId;
 
 use super::KvCluster;
 

@@ -3,9 +3,9 @@
 use std::ops::DerefMut;
 
 use harness_raft::{Access, Clients, Cluster, re_elections, suspend_across_changes};
-use labkv::{GetArgs, PutAppendArgs};
-use labraft::ServerId;
+use kv_types::{GetArgs, PutAppendArgs};
 use labrpc::{NodeId, Request};
+use raft_types::ServerId;
 
 use super::{Client, KvCluster, Pending};
 

@@ -8,8 +8,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use harness_core::{Generator, Load, OperationKind, Profile};
+use kv_types::SwapArgs;
 use labcheck::KvInput;
-use labkv::SwapArgs;
 use labrpc::{Request, Stream};
 
 use super::{Client, KvCluster, Pending};

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use harness_core::limits::{LET_GO_WITHIN, POLL_INTERVAL};
 use harness_core::{Deadline, node_of, rule};
-use labraft::ServerId;
 use labrpc::WaitReason;
+use raft_types::ServerId;
 
 use super::{KvCluster, Pending};
 

@@ -7,9 +7,9 @@ use std::time::Duration;
 use harness_core::limits::{OPERATION_TIME, POLL_INTERVAL};
 use harness_core::nemesis::{Mix, Storm, scaled_stalls};
 use harness_core::{Generator, Load, Profile, Task, Workload, node_of, rule};
-use labkv::{GetArgs, PutAppendArgs};
-use labraft::{Persister, ServerId};
+use kv_types::{GetArgs, PutAppendArgs};
 use labrpc::{Disk, Purpose, Request};
+use raft_types::{ServerId, Storage};
 
 use super::{Client, KvCluster};
 use crate::generators::{ClientLoad, ClientProfile};
@@ -216,7 +216,7 @@ impl KvCluster {
 
     /// The index of the last entry on a server's disk.
     fn log_end(&self, server: ServerId) -> usize {
-        let saved = Persister::new(Disk::simulated(node_of(server))).load();
+        let saved = Storage::new(Disk::simulated(node_of(server))).load();
         saved.last_included.index + saved.log.len()
     }
 

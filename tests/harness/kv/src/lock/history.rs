@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use harness_core::rule::{self, Rule};
 use harness_core::{Context, Violation};
-use labkv::Token;
+use kv_types::Token;
 use labrpc::NodeId;
 use labtrace::analysis::{LockParty, Witness};
 use labtrace::{LockEvent, LockStep, micros};

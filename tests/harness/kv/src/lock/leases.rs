@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use harness_core::cases::swept_delay;
 use harness_core::rule;
-use labkv::Token;
+use kv_types::Token;
 use labrpc::{Effect, Kinds, Leg, LinkRule, Links};
 
 use super::{POLL, Program, Programs};

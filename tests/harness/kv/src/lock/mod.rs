@@ -21,7 +21,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use harness_core::rule::{self, Rule};
-use labkv::Token;
+use kv_types::Token;
 use labrpc::channel::RecvTimeoutError;
 use labrpc::{Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, NodeId};
 

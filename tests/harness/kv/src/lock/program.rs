@@ -4,10 +4,10 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
+use crate::handles::{LockHandle, code, make_client};
 use harness_core::limits::ANSWER_WITHIN;
 use harness_core::{Context, Task, node_of, rule};
-use kv_adapter::{ClientHandle, LockHandle};
-use labkv::{SwapArgs, Token};
+use kv_types::{SwapArgs, Token};
 use labrpc::channel::Sender;
 use labrpc::{Handlers, InFlight, NodeId, Peer, Request, World, thread};
 use labtrace::LockStep;
@@ -70,7 +70,7 @@ impl Program {
         if let Some(lock) = &*self.lock.borrow() {
             return lock.clone();
         }
-        let make = || LockHandle::make(self.peers(), self.name, self.lease);
+        let make = || (code().make_lock)(self.peers(), self.name, self.lease);
         let lock = self.nonblocking.time("make", rule::MAKE_RETURNS, make);
         *self.lock.borrow_mut() = Some(lock.clone());
         if self.history.is_observed() {
@@ -86,12 +86,12 @@ impl Program {
 
     /// Reads the lock's key from the store.
     pub(super) fn stored_value(&self) -> String {
-        ClientHandle::make(self.peers()).get(self.name)
+        make_client(self.peers()).get(self.name)
     }
 
     /// Swaps the value of the lock's key, without the student's lock.
     pub(super) fn swap_stored(&self, expected: &str, new: &str) -> String {
-        ClientHandle::make(self.peers()).swap(self.name, expected, new)
+        make_client(self.peers()).swap(self.name, expected, new)
     }
 
     /// Tells the nemesis that this client is beginning `activity`, if it is waiting for that.

@@ -6,10 +6,10 @@
 
 use std::fmt::{self, Debug, Formatter};
 
+use crate::handles::{GuardHandle, code, make_guard};
 use harness_core::limits::ANSWER_WITHIN;
 use harness_core::rule;
-use kv_adapter::GuardHandle;
-use labkv::Token;
+use kv_types::Token;
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Handlers, NodeId, Request, World};
 use labtrace::LockStep;
@@ -62,7 +62,7 @@ pub(super) fn start_resource(world: &World, name: &str, history: &LockHistory, i
     let started = world.start(node, ANSWER_WITHIN, move || {
         // Until `Guard` is implemented, the resource accepts every token; the paused-writer test shows the
         // consequence.
-        let guard = is_guarded.then(GuardHandle::make).flatten();
+        let guard = (is_guarded && code().has_guard).then(make_guard);
         let resource = Resource { node, number: 0, guard, last_writer: None, highest: None };
         let resource = Arc::new(Mutex::new(resource));
         Handlers::new().with(move |access: Access| {

@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-use labkv::Token;
+use kv_types::Token;
 use labrpc::InFlight;
 
 use super::history::LockHistory;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use labkv::{GetArgs, SwapArgs};
+use kv_types::{GetArgs, SwapArgs};
 use labrpc::Request;
 
 use crate::cluster::{Outcome, SentRequest};
@@ -53,7 +53,7 @@ fn swap_of<'a>(request: &'a SentRequest, key: &str) -> Option<&'a SwapArgs> {
 
 #[cfg(test)]
 mod tests {
-    use labkv::ClientId;
+    use kv_types::ClientId;
     use labrpc::NodeId;
 
     use super::*;

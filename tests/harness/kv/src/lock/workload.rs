@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use harness_core::{Generator, Load, OperationKind, Profile, Workload, rule};
-use labkv::Token;
+use kv_types::Token;
 use labrpc::{Purpose, Stream, World, thread};
 
 use super::Programs;

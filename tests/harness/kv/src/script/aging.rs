@@ -3,7 +3,7 @@
 use harness_core::cases::{LONG_TIME, MANY, is_extreme};
 use harness_core::limits::{OPERATION_WITHIN, SCRIPT_POLL};
 use harness_core::rule::Rule;
-use labkv::WrongLeader;
+use kv_types::WrongLeader;
 use labrpc::Request;
 
 use super::server::ServiceScript;

@@ -5,14 +5,14 @@ use std::fmt::Display;
 use std::rc::Rc;
 use std::time::Duration;
 
+use crate::handles::{ClientHandle, make_client};
 use harness_core::limits::{ANSWER_WITHIN, OPERATION_WITHIN};
 use harness_core::rule::{self, Rule};
 use harness_core::{Context, Observers, cases, names, node_of};
-use kv_adapter::ClientHandle;
-use labkv::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
-use labraft::ServerId;
+use kv_types::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Effect, Handlers, Kinds, Leg, LinkRule, Links, NodeId, Peer, Purpose, Stream, World};
+use raft_types::ServerId;
 
 use crate::cluster::{Slot, start_client};
 
@@ -297,7 +297,7 @@ impl ClientScript {
             let _ = world.on_named(node, "client", ANSWER_WITHIN, move || {
                 for client in 0..CLIENTS_PER_NODE {
                     let peers = (0..servers).map(|server| Peer::simulated(node_of(server))).collect();
-                    ClientHandle::make(peers).append("k", &format!("{host}.{client}"));
+                    make_client(peers).append("k", &format!("{host}.{client}"));
                 }
             });
             let tried = self.fakes.lock().tried.split_off(earlier);

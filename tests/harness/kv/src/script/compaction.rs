@@ -5,7 +5,7 @@ use std::time::Duration;
 use harness_core::limits::POLL_INTERVAL;
 use harness_core::{node_of, rule};
 use harness_raft::{append, entry_id};
-use labkv::WrongLeader;
+use kv_types::WrongLeader;
 use labrpc::{Request, WaitReason};
 
 use super::ServiceScript;

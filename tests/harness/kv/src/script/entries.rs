@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use harness_core::rule;
 use harness_raft::{Arrived, RaftRequest, heartbeat};
-use labkv::WrongLeader;
-use labraft::{AppendEntriesArgs, Entry, Index, RequestVoteReply};
+use kv_types::WrongLeader;
 use labrpc::Request;
+use raft_types::{AppendEntriesArgs, Entry, Index, RequestVoteReply};
 
 use super::ServiceScript;
 

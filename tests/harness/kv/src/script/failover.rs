@@ -9,9 +9,9 @@ use harness_core::limits::POLL_INTERVAL;
 use harness_core::rule::{self, Rule};
 use harness_core::{Task, node_of};
 use harness_raft::heartbeat;
-use labkv::WrongLeader;
-use labraft::{AppendEntriesArgs, Entry};
+use kv_types::WrongLeader;
 use labrpc::{Peer, Request};
+use raft_types::{AppendEntriesArgs, Entry};
 
 use super::{Sent, ServiceScript};
 

@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use harness_core::rule::{self, Rule};
 use harness_core::{Details, Violation};
-use labraft::{Index, PersistentState};
+use raft_types::{Index, SavedState};
 
 use super::{Sent, ServiceScript};
 
@@ -36,7 +36,7 @@ impl ServiceScript {
 
     /// Fails the run because S0 has acknowledged `writes` large writes after entry `end`, but `saved` has no snapshot
     /// that covers any of them. The limit must be 1,000 bytes.
-    pub fn fail_without_snapshot(&self, writes: usize, end: Index, saved: &PersistentState) -> ! {
+    pub fn fail_without_snapshot(&self, writes: usize, end: Index, saved: &SavedState) -> ! {
         let (bytes, covered) = (self.log_bytes(), saved.last_included.index);
         let logged = (covered + saved.log.len()).saturating_sub(end);
         if bytes < 1_000 && logged < writes {

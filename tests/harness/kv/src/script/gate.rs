@@ -5,16 +5,16 @@ use std::rc::Rc;
 
 use harness_core::limits::SCRIPT_POLL;
 use harness_core::node_of;
-use labraft::ApplyMsg;
 use labrpc::channel::{self, Receiver};
 use labrpc::{World, thread};
+use raft_types::ApplyMsg;
 
 /// A gate that lets messages through only while it is open.
 #[derive(Clone, Default)]
 pub(super) struct Gate {
     is_closed: Rc<Cell<bool>>,
     /// The gate stays closed for messages beyond this index.
-    pub(super) limit: Rc<Cell<Option<labraft::Index>>>,
+    pub(super) limit: Rc<Cell<Option<raft_types::Index>>>,
 }
 
 impl Gate {

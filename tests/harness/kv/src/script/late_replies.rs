@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use harness_core::limits::POLL_INTERVAL;
 use harness_core::rule;
-use labkv::WrongLeader;
+use kv_types::WrongLeader;
 use labrpc::Request;
 
 use super::ServiceScript;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use harness_raft::{Script, heartbeat};
-use labraft::{AppendEntriesArgs, AppendEntriesReply, Entry, Index, RequestVoteReply, Term};
 use parking_lot::Mutex;
+use raft_types::{AppendEntriesArgs, AppendEntriesReply, Entry, Index, RequestVoteReply, Term};
 
 /// Far above any term that S0 has reached on its own.
 const TERM_GAP: Term = 100;

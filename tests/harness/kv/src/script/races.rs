@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use harness_core::preemptions::{BRIEFLY, Preemptions};
 use harness_core::{cases, rule};
-use labkv::WrongLeader;
-use labraft::{Index, InstallSnapshotArgs};
+use kv_types::WrongLeader;
 use labrpc::Request;
+use raft_types::{Index, InstallSnapshotArgs};
 
 use super::leaders::Majority;
 use super::server::{Sent, ServiceScript, append_of, get_of, put_of};
@@ -42,8 +42,8 @@ pub trait Register {
 pub(super) struct KvRegister;
 
 impl Register for KvRegister {
-    type Write = labkv::PutAppendArgs;
-    type Read = labkv::GetArgs;
+    type Write = kv_types::PutAppendArgs;
+    type Read = kv_types::GetArgs;
     type Written = ();
     type Value = String;
 

@@ -8,19 +8,18 @@ use std::fmt::Debug;
 use std::rc::Rc;
 use std::time::Duration;
 
+use crate::handles::{MakeService, make_client};
 use harness_core::limits::{
     ANSWER_WITHIN, LET_GO_WITHIN, OPERATION_WITHIN, POLL_INTERVAL, REFUSAL_WITHIN, SCRIPT_POLL,
 };
 use harness_core::{Context, Task, node_of, rule};
 use harness_raft::{Script, heartbeat, snapshot};
-use kv_adapter::{ClientHandle, start_service};
-use labkv::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
-use labraft::{Bytes, InstallSnapshotArgs, PersistentState, Persister, Term};
+use kv_types::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Disk, Handlers, NodeId, Peer, Request};
+use raft_types::{Bytes, InstallSnapshotArgs, SavedState, Storage, Term};
 
 use super::gate::Gate;
-use crate::service::MakeService;
 
 /// The retry interval of a scripted client.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
@@ -60,7 +59,7 @@ impl ServiceScript {
                 None => applied,
             };
             harness_raft::record_deliveries(&told, node_of(0), &applied);
-            start_service(make, raft, applied, persister, of_start.get())
+            make(raft, applied, persister, of_start.get())
         });
         context.decode_requests(crate::decoder::decode);
         let raft = Script::new(context, Some(above));
@@ -173,8 +172,7 @@ impl ServiceScript {
         assert_eq!(started, Ok(()), "a scripted server starts immediately");
         let servers = (0..3).map(|_| Peer::simulated(stub)).collect();
         // The client's own checkpoints report an operation that does not return.
-        _ = world
-            .on_named(self.clients, "client", ANSWER_WITHIN, || ClientHandle::make(servers).append("k", "a"));
+        _ = world.on_named(self.clients, "client", ANSWER_WITHIN, || make_client(servers).append("k", "a"));
         *first.lock()
     }
 
@@ -257,7 +255,7 @@ impl ServiceScript {
 
     /// The size of the log on S0's disk, in bytes.
     pub fn log_bytes(&self) -> usize {
-        Persister::new(Disk::simulated(node_of(0))).log_bytes()
+        Storage::new(Disk::simulated(node_of(0))).log_bytes()
     }
 
     /// Restarts S0 and elects it again.
@@ -283,8 +281,7 @@ impl ServiceScript {
     /// Replaces S0 with a new server that has an empty disk.
     pub fn replace(&self) {
         self.raft.crash();
-        Persister::new(Disk::simulated(node_of(0)))
-            .save_with_snapshot(&PersistentState::default(), Bytes::from([]));
+        Storage::new(Disk::simulated(node_of(0))).write(SavedState::default().view(), Some(Bytes::from([])));
         self.raft.restart();
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use harness_core::limits::LET_GO_WITHIN;
 use harness_core::node_of;
-use labkv::WrongLeader;
+use kv_types::WrongLeader;
 use labrpc::Request;
 
 use super::ServiceScript;

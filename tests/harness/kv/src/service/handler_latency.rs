@@ -10,8 +10,8 @@ use std::time::Duration;
 use harness_core::limits::HANDLER_WITHIN;
 use harness_core::{Details, Violation, rule};
 use harness_raft::Monitor;
-use labraft::{PersistentState, ServerId, Term};
 use labrpc::{Event, Leg, Message, Observer, What};
+use raft_types::{SavedState, ServerId, Term};
 
 use super::STABLE_FOR;
 
@@ -83,7 +83,7 @@ impl Observer for HandlerLatency {
             }
             What::Sent(message) if message.leg == Leg::Reply => self.replied(&monitor(), message),
             What::Saved { body, .. } => {
-                if let Some(state) = body.as_any().downcast_ref::<PersistentState>() {
+                if let Some(state) = body.as_any().downcast_ref::<SavedState>() {
                     self.term.set(self.term.get().max(state.current_term));
                 }
             }

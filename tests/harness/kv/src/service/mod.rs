@@ -11,16 +11,15 @@ use std::fmt::Display;
 use std::rc::Rc;
 use std::time::Duration;
 
+use crate::handles::{self, MakeService};
 use harness_core::limits::{SERVICE_MAKE_WITHIN, WRITE_SPREAD};
 use harness_core::thread_dump::APPLY_CHANNEL;
 use harness_core::{Fact, Incarnation, Violation, rule};
-use harness_raft::{Cluster, Monitor, Stamp};
-use kv_adapter::start_service;
-use labkv::{PutAppendArgs, PutAppendReply};
-use labraft::{ApplyMsg, Index, Raft, ServerId};
+use harness_raft::{Cluster, Monitor, RaftHandle, Stamp};
+use kv_types::{PutAppendArgs, PutAppendReply};
 use labrpc::channel::{self, Receiver};
-use labrpc::sync::Arc;
 use labrpc::{Handlers, NodeId};
+use raft_types::{ApplyMsg, Index, ServerId};
 
 use self::handler_latency::HandlerLatency;
 use self::refusals::Refusals;
@@ -30,9 +29,6 @@ use self::write_latency::WriteLatency;
 /// A request that arrives within this time of a leader taking over may have been sent under the previous leader, or
 /// have to wait for a follower that is catching up.
 const STABLE_FOR: Duration = Duration::from_secs(1);
-
-/// Creates a student's server on top of a Raft instance, and returns its handlers.
-pub type MakeService = kv_adapter::MakeService;
 
 /// A lab's description of its service.
 #[derive(Clone, Copy, Debug)]
@@ -47,7 +43,7 @@ pub struct Service {
 
 /// The lab 3 service.
 pub const KV_SERVICE: Service = Service {
-    make: kv_adapter::make_server,
+    make: handles::make_server,
     is_write: |request| request.is::<PutAppendArgs>(),
     is_refusal: |reply| reply.downcast_ref().is_some_and(PutAppendReply::is_err),
 };
@@ -75,11 +71,10 @@ impl Service {
             writes: RefCell::default(),
         });
         let of_server = checks.clone();
-        let serve = move |incarnation: Incarnation, raft: &Arc<Raft>, messages, persister, limit| {
+        let serve = move |incarnation: Incarnation, raft: &RaftHandle, messages, persister, limit| {
             of_server.snapshots.started(incarnation.server, limit);
             let applied = of_server.intercept(incarnation, messages);
-            of_server
-                .time_make(incarnation.server, || start_service(self.make, raft, applied, persister, limit))
+            of_server.time_make(incarnation.server, || (self.make)(raft, applied, persister, limit))
         };
         (Cluster::new(monitor, Some(Rc::new(serve)), limit), checks)
     }

@@ -8,8 +8,8 @@ use std::time::Duration;
 use harness_core::limits::REFUSALS_MAX;
 use harness_core::{Violation, rule};
 use harness_raft::Monitor;
-use labraft::ServerId;
 use labrpc::{Event, Leg, Message, Observer, What};
+use raft_types::ServerId;
 
 use super::{STABLE_FOR, Service};
 

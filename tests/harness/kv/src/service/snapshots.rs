@@ -4,8 +4,8 @@ use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
 use harness_core::{Context, Violation, rule};
-use labraft::{ApplyMsg, Index, PersistentState, Persister, ServerId};
 use labrpc::{Disk, Event, Observer, What, thread};
+use raft_types::{ApplyMsg, Index, SavedState, ServerId, Storage};
 
 /// The time within which every server applies all committed entries, given that heartbeats carry the commit index.
 const SETTLED_AFTER: Duration = Duration::from_secs(2);
@@ -262,7 +262,7 @@ impl Snapshots {
 /// The total size of the commands on `disk` that exceed `limit`. After a restart, such a command stays in the log until
 /// the next write commits.
 fn oversized_bytes(disk: Disk, limit: usize) -> usize {
-    let log = Persister::new(disk).load().log;
+    let log = Storage::new(disk).load().log;
     log.iter().map(|entry| entry.command.0.len()).filter(|&bytes| bytes > limit).sum()
 }
 
@@ -274,7 +274,7 @@ impl Observer for Snapshots {
         let before = counted.log_bytes;
         counted.log_bytes = Disk::simulated(*node).bytes_without_blob();
         // Saving the same snapshot again is a different cost, which the Raft checks measure.
-        let state = body.as_any().downcast_ref::<PersistentState>();
+        let state = body.as_any().downcast_ref::<SavedState>();
         let covered = state.map(|state| state.last_included.index);
         // An installed snapshot comes from another server's service, so the bound is that of the whole cluster.
         if let Some(covered) = covered.filter(|&covered| blob.is_some() && covered > self.delivered.get().0) {

@@ -4,7 +4,7 @@
 //! After a restart, the stream resumes after the saved snapshot.
 
 use harness_core::{Incarnation, Violation, rule};
-use labraft::{ApplyMsg, Bytes, Command, Configuration, Index};
+use raft_types::{ApplyMsg, Bytes, Command, Configuration, Index};
 
 use super::cluster_state::ClusterState;
 use super::dense_maps::{PerIncarnation, Recent};

@@ -3,8 +3,8 @@
 //! The checks see the state as it was before an event; the event is then applied to the state.
 
 use harness_core::{Incarnation, Scope, Violation};
-use labraft::{
-    AppendEntriesArgs, ApplyMsg, Bytes, Configuration, Entry, EntryId, Index, PersistentState, ServerId, Term,
+use raft_types::{
+    AppendEntriesArgs, ApplyMsg, Bytes, Configuration, Entry, EntryId, Index, SavedState, ServerId, Term,
 };
 
 use super::commit_history::CommitHistory;
@@ -45,7 +45,7 @@ pub(crate) struct ClusterState {
 /// A server's disk.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DiskImage {
-    pub(crate) state: PersistentState,
+    pub(crate) state: SavedState,
     pub(crate) snapshot: Bytes,
     /// True if the last save replaced the snapshot, but not its index.
     has_old_index: bool,
@@ -65,7 +65,7 @@ impl DiskImage {
     }
 
     /// Applies a save. The first `kept` entries of the saved log were already on disk.
-    fn update(&mut self, state: &PersistentState, kept: usize, snapshot: Option<&Bytes>) {
+    fn update(&mut self, state: &SavedState, kept: usize, snapshot: Option<&Bytes>) {
         let known = &mut self.state;
         self.has_old_index =
             known.last_included == state.last_included && snapshot.is_some_and(|new| *new != self.snapshot);
@@ -86,12 +86,12 @@ impl DiskImage {
 }
 
 /// True if the state's log contains this entry or its snapshot covers it.
-pub(crate) fn holds(state: &PersistentState, entry: EntryId) -> bool {
+pub(crate) fn holds(state: &SavedState, entry: EntryId) -> bool {
     entry.index <= state.last_included.index || term_at(state, entry.index) == Some(entry.term)
 }
 
 /// The term of an entry in a state's log; `None` if the index is past the end or compacted.
-fn term_at(state: &PersistentState, index: Index) -> Option<Term> {
+fn term_at(state: &SavedState, index: Index) -> Option<Term> {
     let place = index.checked_sub(state.last_included.index + 1)?;
     state.log.get(place).map(|entry| entry.term)
 }
@@ -167,7 +167,7 @@ impl ClusterState {
     pub(super) fn is_index_late(
         &self,
         server: ServerId,
-        state: &PersistentState,
+        state: &SavedState,
         snapshot: Option<&Bytes>,
     ) -> bool {
         let disk = &self.disks[server];
@@ -315,7 +315,7 @@ impl ClusterState {
     pub(super) fn saved(
         &mut self,
         server: ServerId,
-        state: &PersistentState,
+        state: &SavedState,
         kept: usize,
         snapshot: Option<&Bytes>,
     ) -> Result<(), Violation> {

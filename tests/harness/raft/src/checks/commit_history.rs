@@ -5,7 +5,7 @@
 //! paper shows. A committed entry stays committed, whatever happens to the servers.
 
 use harness_core::{Violation, majority, rule};
-use labraft::{EntryId, Index, ServerId, Term};
+use raft_types::{EntryId, Index, ServerId, Term};
 
 use super::configurations::Configurations;
 use super::dense_maps::Recent;

@@ -4,7 +4,7 @@
 //! reaches the service.
 
 use harness_core::{Scope, Violation, majority, names, rule};
-use labraft::{AppendEntriesArgs, Command, Configuration, Index, ServerId, Term};
+use raft_types::{AppendEntriesArgs, Command, Configuration, Index, ServerId, Term};
 
 use super::cluster_state::ClusterState;
 use super::configurations::quorum_of;

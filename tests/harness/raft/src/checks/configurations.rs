@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use harness_core::{Violation, majority, rule};
-use labraft::{Configuration, Entry, EntryId, Index, ServerId, Term};
+use raft_types::{Configuration, Entry, EntryId, Index, ServerId, Term};
 
 use crate::entry_id::{NO_ENTRY, entry_id};
 
@@ -183,7 +183,7 @@ pub(super) fn quorum_of(configuration: Configuration) -> String {
 
 #[cfg(test)]
 mod tests {
-    use labraft::Command;
+    use raft_types::Command;
 
     use super::*;
 

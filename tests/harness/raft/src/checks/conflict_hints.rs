@@ -6,7 +6,7 @@
 //! rejection due to a stale term implies nothing about the logs.
 
 use harness_core::{Violation, rule};
-use labraft::{ApplyMsg, Index, ServerId};
+use raft_types::{ApplyMsg, Index, ServerId};
 
 use super::raft_event::RaftEvent;
 use crate::message::{RaftReply, RaftRequest};

@@ -9,7 +9,7 @@
 //! Otherwise a server that saves something wrong would lose more points than one that saves nothing.
 
 use harness_core::{Incarnation, Scope, Violation, rule};
-use labraft::{AppendEntriesArgs, EntryId, Index, PersistentState, ServerId, Term};
+use raft_types::{AppendEntriesArgs, EntryId, Index, SavedState, ServerId, Term};
 
 use super::cluster_state::{ClusterState, holds};
 use super::dense_maps::{Few, PerIncarnation, place_of};
@@ -119,7 +119,7 @@ impl Durability {
     fn check_save(
         &self,
         server: ServerId,
-        state: &PersistentState,
+        state: &SavedState,
         cluster: &ClusterState,
     ) -> Result<(), Violation> {
         let vote = self.votes.get(server).copied().flatten();
@@ -155,22 +155,22 @@ impl Durability {
     }
 }
 
-fn keeps_vote(state: &PersistentState, (term, candidate): (Term, ServerId)) -> bool {
+fn keeps_vote(state: &SavedState, (term, candidate): (Term, ServerId)) -> bool {
     state.current_term > term || (state.current_term == term && state.voted_for == Some(candidate))
 }
 
 /// True if a server that restarts from `state` can help nobody win that term: it restarts as a follower, and its vote
 /// is for itself or for a server that has left the term.
-fn has_void_vote(server: ServerId, state: &PersistentState, cluster: &ClusterState) -> bool {
+fn has_void_vote(server: ServerId, state: &SavedState, cluster: &ClusterState) -> bool {
     state.voted_for.is_some_and(|vote| vote == server || cluster.has_left(vote, state.current_term))
 }
 
-fn term_and_vote(state: &PersistentState) -> String {
+fn term_and_vote(state: &SavedState) -> String {
     let vote = state.voted_for.map_or("no vote".into(), |vote| format!("a vote for S{vote}"));
     format!("term {} and {vote}", state.current_term)
 }
 
-fn lost(server: ServerId, entry: EntryId, state: &PersistentState, why: &str) -> Violation {
+fn lost(server: ServerId, entry: EntryId, state: &SavedState, why: &str) -> Violation {
     let EntryId { index, term } = entry;
     Violation::new(
         rule::STORED_IS_KEPT.precaution(),

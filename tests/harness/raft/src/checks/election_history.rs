@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use labraft::{ServerId, Term};
+use raft_types::{ServerId, Term};
 
 use super::dense_maps::{Recent, place_of};
 use super::raft_event::RaftEvent;

@@ -9,7 +9,7 @@
 //! leader's message.
 
 use harness_core::{Incarnation, Violation, rule};
-use labraft::{EntryId, ServerId, Term};
+use raft_types::{EntryId, ServerId, Term};
 
 use super::cluster_state::ClusterState;
 use super::dense_maps::place_of;

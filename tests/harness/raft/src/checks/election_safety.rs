@@ -1,7 +1,7 @@
 //! Each term has at most one leader, elected by a majority (Raft 5.2, Election Safety).
 
 use harness_core::{Details, Incarnation, Scope, Violation, majority, names, rule};
-use labraft::{ServerId, Term};
+use raft_types::{ServerId, Term};
 
 use super::cluster_state::ClusterState;
 use super::configurations::{is_majority_of, quorum_of};

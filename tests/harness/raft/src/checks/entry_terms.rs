@@ -1,7 +1,7 @@
 //! Checks the terms of the entries in a request. That needs no history, so scripts check it too.
 
 use harness_core::{Violation, rule};
-use labraft::{AppendEntriesArgs, ServerId};
+use raft_types::{AppendEntriesArgs, ServerId};
 
 use crate::entry_id::last_sent_entry;
 

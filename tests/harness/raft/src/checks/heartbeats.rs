@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use harness_core::limits::HEARTBEAT_GAP_MAX;
 use harness_core::{Nodes, Scope, Violation, rule};
-use labraft::{Configuration, ServerId, Term};
 use labrpc::World;
+use raft_types::{Configuration, ServerId, Term};
 
 use super::raft_event::RaftEvent;
 use crate::message::RaftRequest;

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasherDefault, DefaultHasher, Hash, Hasher};
 
 use harness_core::{Incarnation, Nodes, Scope, Violation, majority, names, rule};
-use labraft::{ApplyMsg, Bytes, Command, Configuration, Index, ServerId, Term};
 use labrpc::{NodeId, What};
+use raft_types::{ApplyMsg, Bytes, Command, Configuration, Index, ServerId, Term};
 
 use super::configurations::is_majority_of;
 use super::dense_maps::{Few, Recent};

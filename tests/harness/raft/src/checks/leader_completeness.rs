@@ -4,7 +4,7 @@
 //! turns out to have been committed in a previous term.
 
 use harness_core::{Violation, rule};
-use labraft::{EntryId, Index, PersistentState, ServerId, Term};
+use raft_types::{EntryId, Index, SavedState, ServerId, Term};
 
 use super::cluster_state::{ClusterState, holds};
 use super::commit_history::Committed;
@@ -31,7 +31,7 @@ struct Leader {
 /// The known part of a leader's log.
 enum Log {
     /// The whole log.
-    Saved(PersistentState),
+    Saved(SavedState),
     /// Only the last entry.
     Last(EntryId),
 }

@@ -5,8 +5,8 @@
 //! refer to an entry that no longer exists.
 
 use harness_core::{Violation, rule};
-use labraft::{Command, Entry, EntryId, Index, ServerId, Term};
 use labrpc::sync::Arc;
+use raft_types::{Command, Entry, EntryId, Index, ServerId, Term};
 
 use super::dense_maps::Recent;
 use crate::entry_id::{NO_ENTRY, entry_id};

@@ -36,7 +36,7 @@ mod vector_clocks;
 mod votes;
 
 use harness_core::{Scope, Violation, rule};
-use labraft::{Configuration, Index, PersistentState, ServerId, Term};
+use raft_types::{Configuration, Index, SavedState, ServerId, Term};
 
 use self::apply_order::ApplyOrder;
 use self::cluster_state::ClusterState;
@@ -167,7 +167,7 @@ impl Checks {
     pub(crate) fn assume_saved(
         &mut self,
         peer: ServerId,
-        state: &PersistentState,
+        state: &SavedState,
         kept: usize,
     ) -> Result<(), Violation> {
         self.cluster.saved(peer, state, kept, None)

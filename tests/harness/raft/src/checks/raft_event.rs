@@ -1,7 +1,7 @@
 //! The Raft-level events that checks receive.
 
 use harness_core::Incarnation;
-use labraft::{ApplyMsg, Bytes, Command, Configuration, EntryId, Index, PersistentState, ServerId, Term};
+use raft_types::{ApplyMsg, Bytes, Command, Configuration, EntryId, Index, SavedState, ServerId, Term};
 
 use crate::message::{RaftReply, RaftRequest};
 
@@ -67,7 +67,7 @@ pub(crate) enum RaftEvent<'a> {
     /// on disk.
     Saved {
         by: Incarnation,
-        state: &'a PersistentState,
+        state: &'a SavedState,
         kept: usize,
         snapshot: Option<&'a Bytes>,
     },

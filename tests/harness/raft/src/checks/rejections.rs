@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use harness_core::limits::{CONTRADICTIONS_MAX, REJECTED_RETRIES_MAX};
 use harness_core::{Incarnation, Violation, rule};
-use labraft::{AppendEntriesArgs, EntryId, ServerId, Term};
+use raft_types::{AppendEntriesArgs, EntryId, ServerId, Term};
 
 use super::dense_maps::PerIncarnation;
 use super::raft_event::RaftEvent;

@@ -1,6 +1,6 @@
 //! How far replication has got, for the checks on an idle cluster. Servers need not save, so this works from 2B on.
 
-use labraft::{EntryId, Index, ServerId, Term};
+use raft_types::{EntryId, Index, ServerId, Term};
 
 use super::raft_event::RaftEvent;
 use crate::entry_id::{entry_id, last_saved_entry, last_sent_entry};

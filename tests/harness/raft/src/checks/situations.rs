@@ -1,7 +1,7 @@
 //! Coverage probes for the races and boundary values that a cluster reaches.
 
 use harness_core::Context;
-use labraft::{ApplyMsg, EntryId, Index, PersistentState, Term};
+use raft_types::{ApplyMsg, EntryId, Index, SavedState, Term};
 
 use super::cluster_state::holds;
 use super::raft_event::RaftEvent;
@@ -94,7 +94,7 @@ impl Situations {
     }
 }
 
-fn last_change(state: &PersistentState) -> Option<EntryId> {
+fn last_change(state: &SavedState) -> Option<EntryId> {
     let place = state.log.iter().rposition(|entry| entry.command.configuration().is_some())?;
     Some(entry_id(state.last_included.index + 1 + place, state.log[place].term))
 }

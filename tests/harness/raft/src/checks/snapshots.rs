@@ -1,7 +1,7 @@
 //! Saved states are consistent with their snapshots (Raft 7). These checks apply from stage 2D onwards.
 
 use harness_core::{Scope, Violation, rule};
-use labraft::{ApplyMsg, Bytes, EntryId, Index, PersistentState, ServerId};
+use raft_types::{ApplyMsg, Bytes, EntryId, Index, SavedState, ServerId};
 
 use super::cluster_state::ClusterState;
 use super::raft_event::RaftEvent;
@@ -14,7 +14,7 @@ pub(super) struct SnapshotConsistency;
 
 fn check_save(
     server: ServerId,
-    state: &PersistentState,
+    state: &SavedState,
     new_snapshot: Option<&Bytes>,
     cluster: &ClusterState,
 ) -> Result<(), Violation> {

@@ -5,7 +5,7 @@
 //! server compares terms, releases its lock, and then stores the entries.
 
 use harness_core::{Violation, rule};
-use labraft::{EntryId, ServerId, Term};
+use raft_types::{EntryId, ServerId, Term};
 
 use super::cluster_state::ClusterState;
 use super::dense_maps::place_of;

@@ -4,7 +4,7 @@
 //! an old term. It compares each reply with the term that the server had revealed before the request arrived.
 
 use harness_core::{Incarnation, Violation, rule};
-use labraft::{ServerId, Term};
+use raft_types::{ServerId, Term};
 
 use super::cluster_state::ClusterState;
 use super::dense_maps::{PerIncarnation, place_of};

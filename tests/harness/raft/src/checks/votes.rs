@@ -1,7 +1,7 @@
 //! A server casts at most one vote per term (Raft 5.2).
 
 use harness_core::{Incarnation, Violation, rule};
-use labraft::{ServerId, Term};
+use raft_types::{ServerId, Term};
 
 use super::cluster_state::ClusterState;
 use super::dense_maps::{PerIncarnation, Recent};

@@ -6,9 +6,9 @@ use harness_core::limits::{
     AGREED_AT_LAST, AGREED_POLL, AGREED_WITHIN, PER_ENTRY_OF_CONFLICT, POLL_INTERVAL,
 };
 use harness_core::{Scope, Violation, rule};
-use labraft::{Command, Configuration, EntryId, Index, PersistentState, Persister, ServerId, Term};
 use labrpc::Disk;
 use labtrace::analysis::Input;
+use raft_types::{Command, Configuration, EntryId, Index, SavedState, ServerId, Storage, Term};
 
 use super::Cluster;
 
@@ -378,11 +378,11 @@ impl Cluster {
         if self.context().scope() < Scope::Snapshots {
             return None;
         }
-        let saved = |server: ServerId| Persister::new(Disk::simulated(self.node(server))).load();
+        let saved = |server: ServerId| Storage::new(Disk::simulated(self.node(server))).load();
         let (done, behind): (Vec<ServerId>, Vec<ServerId>) =
             self.connected_voters().into_iter().partition(|&server| self.services.applied(server) >= index);
         let covered = done.into_iter().map(|server| saved(server).last_included.index).min()?;
-        let end = |state: PersistentState| state.last_included.index + state.log.len();
+        let end = |state: SavedState| state.last_included.index + state.log.len();
         let (server, last) =
             behind.into_iter().map(|server| (server, end(saved(server)))).min_by_key(|&(_, last)| last)?;
         (last < covered).then(|| {

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use harness_core::limits::{AGREED_AT_LAST, LEADER_AT_LAST, POLL_INTERVAL, SILENCE_MAX};
 use harness_core::{SystemUnderTest, Violation, majority, rule};
-use labraft::{Configuration, Index, Persister, ServerId, Term};
 use labrpc::Disk;
+use raft_types::{Configuration, Index, ServerId, Storage, Term};
 
 use super::Cluster;
 use crate::entry_id::{last_saved_entry, up_to_date};
@@ -146,7 +146,7 @@ impl Cluster {
 
     /// The term and index of the last entry on a server's disk.
     fn end_of_log(&self, server: ServerId) -> (Term, Index) {
-        up_to_date(last_saved_entry(&Persister::new(Disk::simulated(self.node(server))).load()))
+        up_to_date(last_saved_entry(&Storage::new(Disk::simulated(self.node(server))).load()))
     }
 }
 

@@ -4,7 +4,7 @@ use harness_core::Violation;
 use harness_core::limits::{
     AGREED_AT_LAST, AGREED_POLL, IDLE_CATCH_UP_WITHIN, IDLE_QUIET_WITHIN, POLL_INTERVAL, SILENCE_MAX,
 };
-use labraft::{EntryId, Index, ServerId};
+use raft_types::{EntryId, Index, ServerId};
 
 use super::Cluster;
 use crate::idle;

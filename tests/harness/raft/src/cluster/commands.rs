@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use labraft::Command;
+use raft_types::Command;
 
 use super::Cluster;
 

@@ -2,7 +2,7 @@
 
 use harness_core::limits::{AGREED_POLL, AGREED_WITHIN};
 use harness_core::{Deadline, rule};
-use labraft::Index;
+use raft_types::Index;
 
 use super::Cluster;
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use harness_core::limits::{EACH_WITHIN, HEARTBEAT_GAP_MAX, POLL_INTERVAL};
 use harness_core::rule;
-use labraft::ServerId;
+use raft_types::ServerId;
 
 use super::Cluster;
 

@@ -4,8 +4,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use harness_core::{SystemUnderTest, sent_opaque};
-use labraft::ServerId;
 use labrpc::{HeldMessage, InFlight, Kinds, Leg, LinkRule, LinkRuleId, Moment, Stalls};
+use raft_types::ServerId;
 
 use super::Cluster;
 

@@ -8,7 +8,7 @@ use harness_core::limits::{
     FAILED_ELECTIONS_MAX, LEADER_AT_LAST, LEADER_WAIT, POLL_INTERVAL, QUIET_AFTER, SILENCE_MAX,
 };
 use harness_core::{Violation, rule};
-use labraft::{ServerId, Term};
+use raft_types::{ServerId, Term};
 
 use super::Cluster;
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use harness_core::limits::SILENCE_MAX;
 use harness_core::{Scope, Violation, cases, rule};
-use labraft::{Index, ServerId};
+use raft_types::{Index, ServerId};
 
 use super::Cluster;
 

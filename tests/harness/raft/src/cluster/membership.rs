@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use harness_core::limits::{AGREED_AT_LAST, AGREED_POLL, AGREED_WITHIN, POLL_INTERVAL, QUIET_AFTER};
 use harness_core::rule;
-use labraft::{ChangeError, Configuration, EntryId, Index, Persister, ServerId, Term};
 use labrpc::Disk;
+use raft_types::{ChangeError, Configuration, EntryId, Index, ServerId, Storage, Term};
 
 use super::Cluster;
 
@@ -173,7 +173,7 @@ impl Cluster {
 
     /// The index of the last entry on a server's disk.
     pub fn last_saved(&self, server: ServerId) -> Index {
-        Persister::new(Disk::simulated(self.node(server))).last_index()
+        Storage::new(Disk::simulated(self.node(server))).last_index()
     }
 
     /// Waits until the voters follow one leader, and calls `disrupt`. Then checks that this leader stays in its term
@@ -224,7 +224,7 @@ impl Cluster {
     /// The latest configuration on a server's disk; `None` if the membership is fixed.
     pub(super) fn saved_configuration(&self, server: ServerId) -> Option<Configuration> {
         let initial = self.monitor.initial()?;
-        let persister = Persister::new(Disk::simulated(self.node(server)));
+        let persister = Storage::new(Disk::simulated(self.node(server)));
         let in_log = persister.load().log.iter().rev().find_map(|entry| entry.command.configuration());
         let in_snapshot = || Configuration::attached_to(&persister.snapshot_with_configuration());
         Some(in_log.or_else(in_snapshot).unwrap_or(initial))

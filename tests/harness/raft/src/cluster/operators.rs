@@ -4,10 +4,10 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
+use crate::handle::RaftHandle;
 use harness_core::Incarnation;
-use labraft::{ChangeError, Configuration, EntryId, ServerId};
 use labrpc::{Purpose, Stream, thread};
-use raft_adapter::RaftHandle;
+use raft_types::{ChangeError, Configuration, EntryId, ServerId};
 
 use super::Cluster;
 use crate::monitor::Monitor;

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use harness_core::limits::{AGREED_POLL, AGREED_WITHIN};
 use harness_core::{Violation, rule};
-use labraft::{Index, ServerId, Term};
 use labrpc::{Purpose, World};
+use raft_types::{Index, ServerId, Term};
 
 use super::Cluster;
 use crate::server::Read;

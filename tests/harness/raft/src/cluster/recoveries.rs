@@ -3,8 +3,8 @@
 use std::cell::RefCell;
 
 use harness_core::Nodes;
-use labraft::{Index, PersistentState, ServerId};
 use labrpc::{Event, Observer, What};
+use raft_types::{Index, SavedState, ServerId};
 
 /// Observes which servers restart, install a snapshot, or truncate their logs.
 #[derive(Debug)]
@@ -36,7 +36,7 @@ impl State {
         self.order.push(server);
     }
 
-    fn saved(&mut self, server: ServerId, state: &PersistentState, kept: usize) {
+    fn saved(&mut self, server: ServerId, state: &SavedState, kept: usize) {
         let covered = state.last_included.index;
         let end = std::mem::replace(&mut self.ends[server], covered + state.log.len());
         // A snapshot that extends past the end of the log must have come from another server.
@@ -52,7 +52,7 @@ impl Observer for Recoveries {
         let mut seen = self.0.borrow_mut();
         let Some(server) = seen.nodes.server_on(*node) else { return };
         let What::Saved { kept, body, .. } = event.what else { return seen.note(server) };
-        if let Some(state) = body.as_any().downcast_ref::<PersistentState>() {
+        if let Some(state) = body.as_any().downcast_ref::<SavedState>() {
             seen.saved(server, state, *kept);
         }
     }

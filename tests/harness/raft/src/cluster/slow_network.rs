@@ -2,8 +2,8 @@
 
 use harness_core::limits::{POLL_INTERVAL, SLOW_DELAY, SLOW_PROGRESS_WITHIN};
 use harness_core::rule;
-use labraft::{Command, EntryId};
 use labrpc::{Effect, Kinds, LinkRule, LinkRuleId, Links};
+use raft_types::{Command, EntryId};
 
 use super::Cluster;
 

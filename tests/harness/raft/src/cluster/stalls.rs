@@ -10,8 +10,8 @@ use std::time::Duration;
 use harness_core::limits::{AGREED_AT_LAST, AGREED_POLL, APPLIED_WITHIN};
 use harness_core::nemesis::scaled_stalls;
 use harness_core::{Violation, rule};
-use labraft::{Command, EntryId, ServerId};
 use labrpc::Stalls;
+use raft_types::{Command, EntryId, ServerId};
 
 use super::Cluster;
 

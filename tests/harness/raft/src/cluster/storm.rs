@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use harness_core::limits::{AGREED_WITHIN, BURST_TIME, POLL_INTERVAL, SILENCE_MAX};
 use harness_core::nemesis::{self, Mix, Storm};
-use labraft::ServerId;
+use raft_types::ServerId;
 
 use super::Cluster;
 use super::recoveries::Recoveries;

@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
+use crate::handle::RaftHandle;
 use harness_core::thread_dump::SERVICE;
 use harness_core::{Incarnation, node_of, rule};
-use labraft::{ApplyMsg, Bytes, Command, Configuration, Index, ServerId};
 use labrpc::channel::Receiver;
 use labrpc::{Disk, World};
-use raft_adapter::RaftHandle;
+use raft_types::{ApplyMsg, Bytes, Command, Configuration, Index, ServerId};
 
 use crate::call_timer::CallTimer;
 use crate::monitor::Monitor;

@@ -6,8 +6,8 @@ use std::rc::Rc;
 
 use harness_core::limits::{AGREED_POLL, ANSWER_WITHIN, APPLIED_WITHIN, SCRIPT_POLL};
 use harness_core::{Scope, Violation, names, node_of, rule};
-use labraft::{EntryId, InstallSnapshotArgs, ServerId};
 use labrpc::{Peer, thread};
+use raft_types::{EntryId, InstallSnapshotArgs, ServerId};
 
 use super::peers::{PEERS, all_voters};
 use super::plan::Anchor;

@@ -2,8 +2,8 @@
 
 use harness_core::limits::{POLL_INTERVAL, SILENCE_MAX};
 use harness_core::{node_of, rule};
-use labraft::{RequestVoteArgs, ServerId};
 use labrpc::{Effect, Kinds, Leg, LinkRule, Links, Request};
+use raft_types::{RequestVoteArgs, ServerId};
 
 use super::episodes::{COMMIT, ENTRIES, SNAPSHOT};
 use super::plan::{RequestKind, Step};

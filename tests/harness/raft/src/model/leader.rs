@@ -8,8 +8,8 @@ use harness_core::limits::{
     APPLIED_WITHIN, IDLE_CATCH_UP_WITHIN, IDLE_QUIET_WITHIN, POLL_INTERVAL, SILENCE_MAX,
 };
 use harness_core::{Violation, node_of, rule};
-use labraft::{AppendEntriesArgs, Command, Entry, EntryId, InstallSnapshotArgs, ServerId, Term};
 use labrpc::{Effect, Kinds, Leg, LinkRule, Links, Request, thread};
+use raft_types::{AppendEntriesArgs, Command, Entry, EntryId, InstallSnapshotArgs, ServerId, Term};
 
 use super::peers::{Contest, PEERS};
 use super::plan::Fault;

@@ -23,17 +23,17 @@ use std::rc::{Rc, Weak};
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::handle::RaftHandle;
 use harness_core::limits::ANSWER_WITHIN;
 use harness_core::{Context, Deadline, Incarnation, Scope, Violation, node_of};
-use labraft::{
-    AppendEntriesArgs, Configuration, EntryId, InstallSnapshotArgs, PersistentState, RequestVoteArgs,
-    ServerId, Term,
-};
 use labrpc::{
     Effect, Event, Handlers, Kinds, Leg, LinkRule, LinkRuleId, Links, Observer, Purpose, What, World, thread,
 };
 use parking_lot::Mutex;
-use raft_adapter::RaftHandle;
+use raft_types::{
+    AppendEntriesArgs, Configuration, EntryId, InstallSnapshotArgs, RequestVoteArgs, SavedState, ServerId,
+    Term,
+};
 
 use self::follower::Requests;
 pub use self::peers::MODEL_SERVERS;
@@ -256,7 +256,7 @@ struct Watcher {
     /// A pending [`Step::Stall`].
     stall: Cell<Option<u32>>,
     /// The peers' states, as far as the monitor has seen them.
-    disks: RefCell<[PersistentState; MODEL_SERVERS]>,
+    disks: RefCell<[SavedState; MODEL_SERVERS]>,
     own_requests: OwnRequests,
 }
 

@@ -1,7 +1,7 @@
 //! The model: four peers that follow Figure 2. Among themselves they act atomically, without messages.
 
 use harness_core::majority;
-use labraft::{
+use raft_types::{
     AppendEntriesArgs, AppendEntriesReply, Configuration, ConflictHint, Entry, EntryId, Index,
     InstallSnapshotArgs, InstallSnapshotReply, RequestVoteArgs, RequestVoteReply, ServerId, Term,
 };

@@ -5,8 +5,8 @@
 use std::time::Duration;
 
 use harness_core::Scope;
-use labraft::ServerId;
 use labrpc::{Leg, Stream};
+use raft_types::ServerId;
 
 use super::peers::{Contest, PEERS};
 

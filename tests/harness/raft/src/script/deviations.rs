@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use harness_core::limits::SCRIPT_POLL;
 use harness_core::{Violation, rule};
-use labraft::{RequestVoteArgs, RequestVoteReply};
+use raft_types::{RequestVoteArgs, RequestVoteReply};
 
 use super::{STANDS_WITHIN, Script, command};
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use harness_core::limits::{POLL_INTERVAL, SILENCE_MAX};
 use harness_core::rule;
-use labraft::{AppendEntriesArgs, AppendEntriesReply, RequestVoteArgs, ServerId, Term};
+use raft_types::{AppendEntriesArgs, AppendEntriesReply, RequestVoteArgs, ServerId, Term};
 
 use super::{Arrived, STANDS_WITHIN, Script};
 use crate::message::RaftRequest;

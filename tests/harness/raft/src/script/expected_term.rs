@@ -3,8 +3,8 @@
 use std::cell::Cell;
 
 use harness_core::node_of;
-use labraft::Term;
 use labrpc::{Event, Leg, Observer, What};
+use raft_types::Term;
 
 use super::S0;
 use crate::message::{RaftReply, RaftRequest};

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use harness_core::rule::Rule;
 use harness_core::{Violation, node_of};
-use labraft::{ApplyMsg, Index, ServerId};
 use labtrace::{Direction, Event, EventKind};
+use raft_types::{ApplyMsg, Index, ServerId};
 
 use super::{Arrived, S0, Script};
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use harness_core::cases::swept_delay;
 use harness_core::limits::SCRIPT_POLL;
-use labraft::{AppendEntriesArgs, Term};
 use labrpc::{Leg, Request};
+use raft_types::{AppendEntriesArgs, Term};
 
 use super::{Script, heartbeat};
 

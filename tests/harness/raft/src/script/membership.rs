@@ -2,8 +2,8 @@
 
 use harness_core::node_of;
 use harness_core::rule::Rule;
-use labraft::{ChangeError, Configuration, EntryId, ServerId};
 use labrpc::Disk;
+use raft_types::{ChangeError, Configuration, EntryId, ServerId};
 
 use super::{S0, Script};
 

@@ -10,8 +10,8 @@ use std::rc::Rc;
 
 use harness_core::rule::{self, Rule};
 use harness_core::{majority, names, node_of, server_of};
-use labraft::{AppendEntriesArgs, EntryId, Index, PersistentState, ServerId, Term};
 use labrpc::{Event, Leg, Message, NodeId, Observer, What};
+use raft_types::{AppendEntriesArgs, EntryId, Index, SavedState, ServerId, Term};
 
 use super::messages::append;
 use crate::entry_id::{entry_id, last_sent_entry};
@@ -23,7 +23,7 @@ pub(crate) struct MessageLog {
     by: NodeId,
     facts: RefCell<State>,
     /// S0's current disk state, and its disk state when it last replied to a request.
-    disk: RefCell<[PersistentState; 2]>,
+    disk: RefCell<[SavedState; 2]>,
     /// The number of entries with which both of those logs are known to begin.
     shared: Cell<usize>,
 }
@@ -86,7 +86,7 @@ impl MessageLog {
     }
 
     /// The state on S0's disk when S0 last replied to a request. Subsequent saves are too late for that reply.
-    pub(crate) fn disk_when_answered(&self) -> PersistentState {
+    pub(crate) fn disk_when_answered(&self) -> SavedState {
         self.disk.borrow()[1].clone()
     }
 
@@ -233,7 +233,7 @@ impl MessageLog {
         }
     }
 
-    fn saved(&self, state: &PersistentState, kept: usize) {
+    fn saved(&self, state: &SavedState, kept: usize) {
         let disk = &mut self.disk.borrow_mut()[0];
         let kept = if disk.last_included == state.last_included { kept } else { 0 };
         self.shared.update(|shared| shared.min(kept));
@@ -328,11 +328,11 @@ impl State {
 }
 
 /// Copies only the entries after the first `kept`, or a log that grows without bound would take quadratic time.
-fn copy_from(copy: &mut PersistentState, state: &PersistentState, kept: usize) {
+fn copy_from(copy: &mut SavedState, state: &SavedState, kept: usize) {
     let mut log = std::mem::take(&mut copy.log);
     log.truncate(kept);
     log.extend_from_slice(&state.log[log.len()..]);
-    *copy = PersistentState { log, ..*state };
+    *copy = SavedState { log, ..*state };
 }
 
 impl Observer for MessageLog {
@@ -341,7 +341,7 @@ impl Observer for MessageLog {
             What::Sent(message) => self.sent(message),
             What::Delivered(message) => self.delivered(message),
             What::Saved { node, body, kept, .. } if *node == self.by => {
-                if let Some(state) = body.as_any().downcast_ref::<PersistentState>() {
+                if let Some(state) = body.as_any().downcast_ref::<SavedState>() {
                     self.saved(state, *kept);
                 }
             }

@@ -1,8 +1,8 @@
 //! Message constructors for scripts, and a log that responds like a correct follower.
 
-use labraft::{
+use raft_types::{
     AppendEntriesArgs, AppendEntriesReply, ApplyMsg, Command, ConflictHint, Entry, EntryId, Index,
-    InstallSnapshotArgs, PersistentState, RequestVoteArgs, ServerId, Term,
+    InstallSnapshotArgs, RequestVoteArgs, SavedState, ServerId, Term,
 };
 
 use crate::entry_id::NO_ENTRY;
@@ -23,7 +23,7 @@ pub fn entries(first: Index, terms: &[Term]) -> Vec<Entry> {
 }
 
 /// The terms of the entries in a saved log.
-pub fn terms_of(disk: &PersistentState) -> Vec<Term> {
+pub fn terms_of(disk: &SavedState) -> Vec<Term> {
     disk.log.iter().map(|entry| entry.term).collect()
 }
 

@@ -1,8 +1,8 @@
 //! Network faults between S0 and its scripted peers.
 
 use harness_core::node_of;
-use labraft::ServerId;
 use labrpc::{Effect, Kinds, Leg, LinkRule, LinkRuleId, Links};
+use raft_types::ServerId;
 
 use super::{S0, Script};
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeBounds;
 
 use harness_core::names;
-use labraft::{Index, ServerId, Term};
+use raft_types::{Index, ServerId, Term};
 
 use super::Script;
 

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use harness_core::limits::ANSWER_WITHIN;
 use harness_core::node_of;
-use labraft::{
+use labrpc::sync::{Arc, Mutex};
+use labrpc::{Handlers, World};
+use raft_types::{
     AppendEntriesArgs, AppendEntriesReply, Configuration, InstallSnapshotArgs, InstallSnapshotReply,
     RequestVoteArgs, RequestVoteReply, ServerId, Term,
 };
-use labrpc::sync::{Arc, Mutex};
-use labrpc::{Handlers, World};
 
 use super::messages::FollowerLog;
 use crate::message::RaftRequest;

@@ -1,7 +1,7 @@
 //! Reads on S0, which must confirm its leadership with the scripted peers.
 
 use harness_core::{Violation, rule};
-use labraft::Index;
+use raft_types::Index;
 
 use super::Script;
 use crate::server::Read;

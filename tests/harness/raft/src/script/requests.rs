@@ -8,11 +8,11 @@ use std::rc::Rc;
 
 use harness_core::limits::{ANSWER_WITHIN, CALLS_RETURN_WITHIN};
 use harness_core::{Violation, node_of, rule};
-use labraft::{
+use labrpc::Peer;
+use raft_types::{
     AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, InstallSnapshotReply, RequestVoteArgs,
     RequestVoteReply, ServerId, Term,
 };
-use labrpc::Peer;
 
 use super::{S0, Script};
 

@@ -3,8 +3,8 @@
 use std::cell::{Cell, RefCell};
 
 use harness_core::{Context, Violation, node_of, rule};
-use labraft::{AppendEntriesArgs, EntryId, Index, PersistentState, Term};
 use labrpc::{Event, Leg, Observer, What};
+use raft_types::{AppendEntriesArgs, EntryId, Index, SavedState, Term};
 
 use crate::checks::entry_terms::check_entry_terms;
 
@@ -78,7 +78,7 @@ impl Observer for SentEntries {
             What::Sent(message) if message.leg == Leg::Request => self.forget_log(),
             What::NodeCrashed { .. } => self.forget_log(),
             What::Saved { body, .. } => {
-                if let Some(state) = body.as_any().downcast_ref::<PersistentState>() {
+                if let Some(state) = body.as_any().downcast_ref::<SavedState>() {
                     self.compacted.set(state.last_included.index);
                 }
             }

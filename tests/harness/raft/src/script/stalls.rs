@@ -11,8 +11,8 @@ use std::time::Duration;
 use harness_core::limits::AGREED_POLL;
 use harness_core::nemesis::StallTarget;
 use harness_core::node_of;
-use labraft::{Command, EntryId};
 use labrpc::Leg;
+use raft_types::{Command, EntryId};
 
 use super::{S0, Script};
 

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use harness_core::limits::{AGREED_WITHIN, SCRIPT_POLL};
 use harness_core::{node_of, rule};
-use labraft::{ApplyMsg, Bytes, Command, Configuration, EntryId, Index, PersistentState, Persister, Term};
 use labrpc::{Disk, InFlight, Moment};
+use raft_types::{ApplyMsg, Bytes, Command, Configuration, EntryId, Index, SavedState, Storage, Term};
 
 use super::message_log::Reason;
 use super::{HEARTBEAT, S0, Script, index_of};
@@ -96,7 +96,7 @@ impl Script {
     /// Waits until the log on S0's disk begins after entry `index`. Fails the run if that takes longer than it should
     /// on a fault-free network.
     pub fn wait_for_cut(&self, index: Index) {
-        let mut disk = PersistentState::default();
+        let mut disk = SavedState::default();
         let is_cut = self.wait_until(AGREED_WITHIN, Duration::from_millis(5), || {
             disk = self.disk();
             disk.last_included.index == index
@@ -118,12 +118,12 @@ impl Script {
     }
 
     /// The state on S0's disk.
-    pub fn disk(&self) -> PersistentState {
-        Persister::new(Disk::simulated(node_of(S0))).load()
+    pub fn disk(&self) -> SavedState {
+        Storage::new(Disk::simulated(node_of(S0))).load()
     }
 
     /// The state on S0's disk when S0 last replied to a request.
-    pub fn disk_when_answered(&self) -> PersistentState {
+    pub fn disk_when_answered(&self) -> SavedState {
         self.reject_last_reply(rule::SAVED_BEFORE_ANSWER);
         self.message_log.disk_when_answered()
     }

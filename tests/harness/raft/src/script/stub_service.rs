@@ -3,9 +3,9 @@
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
-use labraft::{ApplyMsg, Bytes, Index};
+use crate::handle::RaftHandle;
 use labrpc::thread;
-use raft_adapter::RaftHandle;
+use raft_types::{ApplyMsg, Bytes, Index};
 
 use super::messages::index_of;
 

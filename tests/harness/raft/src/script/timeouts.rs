@@ -9,7 +9,7 @@
 use std::time::Duration;
 
 use harness_core::rule::Rule;
-use labraft::{ServerId, Term};
+use raft_types::{ServerId, Term};
 
 use super::messages::heartbeat;
 use super::{STANDS_WITHIN, Script};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use harness_kv::model::{Group, Model, Store};
-use labshard::transactions::Vote;
-use labshard::{Action, ExecuteArgs, ShardId, WrongLeader, shard_of};
+use shard_types::transactions::Vote;
+use shard_types::{Action, ExecuteArgs, ShardId, WrongLeader, shard_of};
 
 use super::KEYS;
 use super::messages::{Opaque, Reply, Request};

@@ -1,7 +1,7 @@
 //! A scripted controller, which moves one shard at a time between two groups.
 
 use harness_kv::model::{FIRST_GROUP, Group};
-use labshard::{Content, DeleteArgs, FreezeArgs, InstallArgs, SHARDS, ShardId};
+use shard_types::{Content, DeleteArgs, FreezeArgs, InstallArgs, SHARDS, ShardId};
 
 use super::messages::{Opaque, Reply, Request};
 

@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use labshard::transactions::{DecideArgs, Decision, Operation, ResolveArgs, TransactionId, Vote};
-use labshard::{ClientId, ShardId, shard_of};
+use shard_types::transactions::{DecideArgs, Decision, Operation, ResolveArgs, TransactionId, Vote};
+use shard_types::{ClientId, ShardId, shard_of};
 
 use super::MOVING;
 use super::messages::{Reply, Request};

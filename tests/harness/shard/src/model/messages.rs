@@ -4,10 +4,10 @@ use std::fmt::{self, Debug, Formatter};
 
 use harness_core::node_of;
 use labrpc::Peer;
-use labshard::transactions::{
+use shard_types::transactions::{
     DecideArgs, Decision, LockHolderArgs, PrepareArgs, ResolveArgs, Served, TransactionId, Vote,
 };
-use labshard::{
+use shard_types::{
     Action, Content, DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, Outcome, ShardId, WrongLeader,
     shard_of,
 };

@@ -10,7 +10,7 @@ mod messages;
 mod participant;
 mod workload;
 
-use labshard::ShardId;
+use shard_types::ShardId;
 
 pub use self::workload::ShardWorkload;
 

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use labshard::transactions::{
+use shard_types::transactions::{
     DecideArgs, Decision, Mismatch, Operation, PrepareArgs, ResolveArgs, TransactionId, Vote,
 };
-use labshard::{ClientId, ShardId, shard_of};
+use shard_types::{ClientId, ShardId, shard_of};
 
 use super::contract::Groups;
 use super::messages::Reply;

@@ -2,8 +2,8 @@
 
 use harness_kv::model::{FIRST_GROUP, Group, SequentialClient, Workload, draw_write};
 use labrpc::Stream;
-use labshard::transactions::{Decision, LockHolderArgs, Operation, ResolveArgs, TransactionId};
-use labshard::{Action, ClientId, ExecuteArgs, ShardId, Write};
+use shard_types::transactions::{Decision, LockHolderArgs, Operation, ResolveArgs, TransactionId};
+use shard_types::{Action, ClientId, ExecuteArgs, ShardId, Write};
 
 use super::contract::Groups;
 use super::controller::{Controller, SECOND_GROUP, first_install};

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use labrpc::{Incarnation, NodeId};
-use labshard::ShardId;
-use labshard::transactions::{Decision, TransactionId, Vote};
+use shard_types::ShardId;
+use shard_types::transactions::{Decision, TransactionId, Vote};
 
 /// Whether coordinators must record their decisions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use harness_core::{Violation, rule};
 use labrpc::Message;
-use labshard::shard_of;
-use labshard::transactions::{DecideArgs, Decision, Operation, PrepareArgs, ResolveArgs, Served, Vote};
+use shard_types::shard_of;
+use shard_types::transactions::{DecideArgs, Decision, Operation, PrepareArgs, ResolveArgs, Served, Vote};
 
 use super::attempts::{Attempt, Decisions, Phase, TransactionRequest};
 use crate::call_log::{Answer, CallLog, ok_in};

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use harness_core::Load;
 use labrpc::{Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, Request};
-use labshard::transactions::{DecideArgs, Operation, PrepareArgs, ResolveArgs};
-use labshard::{ExecuteArgs, FreezeArgs, InstallArgs};
+use shard_types::transactions::{DecideArgs, Operation, PrepareArgs, ResolveArgs};
+use shard_types::{ExecuteArgs, FreezeArgs, InstallArgs};
 
 use super::Returned;
 use super::workload::Coordinators;

@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use labrpc::NodeId;
-use labshard::Write;
-use labshard::transactions::{Mismatch, Operation};
 use labtxn::{Status, Transaction};
+use shard_types::Write;
+use shard_types::transactions::{Mismatch, Operation};
 
 /// What `transact` returns.
 pub type Returned = Result<Vec<String>, Mismatch>;

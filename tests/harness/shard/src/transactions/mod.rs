@@ -20,11 +20,11 @@ use harness_core::limits::SHARD_CALL_WITHIN;
 use harness_core::{Context, OperationKind, Step, Violation, rule};
 use labcheck::KvInput;
 use labrpc::Request;
-use labshard::transactions::{
+use labtrace::requests::message_name;
+use shard_types::transactions::{
     DecideArgs, Decision, Operation, PrepareArgs, ResolveArgs, Served, TransactionId, Vote,
 };
-use labshard::{ClientId, ShardId, Write, WrongLeader, shard_of};
-use labtrace::requests::message_name;
+use shard_types::{ClientId, ShardId, Write, WrongLeader, shard_of};
 
 use self::attempts::Attempts;
 pub(crate) use self::attempts::TransactionRequest;

@@ -5,9 +5,9 @@ use harness_kv::Invocation;
 use labcheck::KvInput;
 use labgrading::Class;
 use labrpc::NodeId;
-use labshard::Write;
-use labshard::transactions::Operation;
 use labtxn::{Transaction, Verdict};
+use shard_types::Write;
+use shard_types::transactions::Operation;
 
 use super::history::{Record, Returned};
 use crate::call_log::CallLog;

@@ -4,10 +4,10 @@ use std::fmt::Debug;
 
 use harness_core::rule::{self, Rule};
 use labrpc::Request;
-use labshard::transactions::{
+use shard_types::transactions::{
     DecideArgs, Decision, Operation, PrepareArgs, ResolveArgs, Served, TransactionId, Vote,
 };
-use labshard::{ClientId, ExecuteArgs, Outcome, ShardId, Write, WrongLeader, shard_of};
+use shard_types::{ClientId, ExecuteArgs, Outcome, ShardId, Write, WrongLeader, shard_of};
 
 use super::checks::served_value;
 use crate::{GroupScript, append_to};

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use harness_core::{Violation, rule};
 use labrpc::NodeId;
-use labshard::transactions::{TransactionId, Vote};
-use labshard::{SHARDS, ShardId, shard_of};
 use labtrace::analysis::Witness;
 use labtrace::variables::abridged;
+use shard_types::transactions::{TransactionId, Vote};
+use shard_types::{SHARDS, ShardId, shard_of};
 
 use super::attempts::{Attempt, TransactionRequest};
 use crate::call_log::CallLog;

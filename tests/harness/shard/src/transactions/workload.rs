@@ -7,7 +7,7 @@ use std::time::Duration;
 use harness_core::{Generator, Load, OperationKind, Profile, Step, Workload, rule};
 use harness_kv::{History, Invocation};
 use labrpc::{NodeId, Purpose, Stream};
-use labshard::transactions::Operation;
+use shard_types::transactions::Operation;
 
 use super::script::{append, expect, get, put};
 use crate::keys::draw_keys;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use harness_core::Violation;
 use harness_core::rule::{self, Rule};
-use labkv::Token;
+use kv_types::Token;
 use labrpc::NodeId;
 use labtrace::analysis::LockParty;
 

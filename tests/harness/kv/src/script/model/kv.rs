@@ -3,7 +3,7 @@
 use std::fmt::{self, Debug, Formatter};
 
 use harness_core::node_of;
-use labkv::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
+use kv_types::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
 use labrpc::{Peer, Stream};
 
 use super::{FIRST_GROUP, Group, Model, SequentialClient, Store, Workload, draw_write};

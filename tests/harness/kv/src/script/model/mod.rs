@@ -14,7 +14,7 @@ mod store;
 
 use std::fmt::Debug;
 
-use labkv::WrongLeader;
+use kv_types::WrongLeader;
 use labrpc::Stream;
 
 pub use self::client::SequentialClient;

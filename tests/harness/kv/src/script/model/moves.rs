@@ -2,10 +2,10 @@
 
 use harness_core::node_of;
 use harness_raft::{RaftRequest, append, entry_id, snapshot};
-use labraft::{
-    AppendEntriesArgs, Bytes, Entry, EntryId, Index, InstallSnapshotArgs, PersistentState, Persister, Term,
-};
 use labrpc::Disk;
+use raft_types::{
+    AppendEntriesArgs, Bytes, Entry, EntryId, Index, InstallSnapshotArgs, SavedState, Storage, Term,
+};
 
 use super::plan::{Filler, Move};
 use super::run::{APPLIED_WITHIN, Run};
@@ -18,7 +18,7 @@ const FILLER_BYTES: usize = 350;
 /// A copy of a server's disk. The peers accept every entry, so each copy of a group's log is a prefix of the later ones.
 #[derive(Clone, Default)]
 pub(super) struct DiskImage {
-    state: PersistentState,
+    state: SavedState,
     snapshot: Bytes,
 }
 
@@ -226,7 +226,7 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
     /// Starts S0 with this disk, as a follower that applies its whole log.
     fn follow(&self, term: Term, image: &DiskImage) {
         let raft = &self.script.raft;
-        Persister::new(Disk::simulated(node_of(0))).save_with_snapshot(&image.state, image.snapshot.clone());
+        Storage::new(Disk::simulated(node_of(0))).write(image.state.view(), Some(image.snapshot.clone()));
         raft.restart();
         let last = image.last_entry();
         raft.replicate(1, append(term, 1, last, &[], last.index));

@@ -1,6 +1,6 @@
 //! Draws the steps of a run. They do not depend on the server, so removing one leaves the others as they are.
 
-use labkv::Write;
+use kv_types::Write;
 use labrpc::Stream;
 
 use super::{Group, Model, Workload};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use harness_core::limits::{POLL_INTERVAL, SCRIPT_POLL};
 use harness_core::{Task, rule};
-use labkv::WrongLeader;
+use kv_types::WrongLeader;
 use labrpc::Purpose;
 
 use super::moves::{DiskImage, Fill};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use labkv::{ClientId, SwapArgs, Write};
+use kv_types::{ClientId, SwapArgs, Write};
 
 /// The values, and each client's last operation.
 #[derive(Clone, Default, PartialEq)]

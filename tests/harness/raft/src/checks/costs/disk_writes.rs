@@ -2,9 +2,9 @@
 
 use harness_core::limits::{IDLE_SAVES_FREE, IDLE_SAVES_MAX, SAVES_IN_A_ROW_MAX, SNAPSHOT_AGAIN_MAX};
 use harness_core::{Violation, rule};
-use labraft::{Bytes, EntryId, PersistentState, ServerId, Term};
 use labrpc::sync::Arc;
 use labrpc::{Leg, NodeId, World};
+use raft_types::{Bytes, EntryId, SavedState, ServerId, Term};
 
 use super::reported::Reported;
 use super::thread_count::calls_of;
@@ -12,7 +12,7 @@ use super::thread_count::calls_of;
 /// A save, as observed on the disk.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Save<'a> {
-    pub(super) state: &'a PersistentState,
+    pub(super) state: &'a SavedState,
     /// The number of entries that were already on disk.
     pub(super) kept: usize,
     pub(super) bytes: usize,
@@ -201,10 +201,7 @@ mod tests {
             let (snapshot, mut saves) = (Bytes::from([7; 100]), Saves::default());
             (1..=100).all(|count| {
                 let index = if moves { count } else { 1 };
-                let state = PersistentState {
-                    last_included: EntryId { index, term: 1 },
-                    ..PersistentState::default()
-                };
+                let state = SavedState { last_included: EntryId { index, term: 1 }, ..SavedState::default() };
                 let save = Save { state: &state, kept: 0, bytes: 120, snapshot: Some(&snapshot) };
                 saves.offer();
                 saves.add(0, node, save, &world).is_ok()

@@ -1,6 +1,6 @@
 //! Measures a server's first election timeout after each startup.
 
-use labraft::ServerId;
+use raft_types::ServerId;
 
 use super::nanos::Nanos;
 

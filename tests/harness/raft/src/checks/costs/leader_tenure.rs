@@ -1,8 +1,8 @@
 //! Tracks the leader that all servers follow, to detect unnecessary elections.
 
 use harness_core::{Violation, rule};
-use labraft::{ServerId, Term};
 use labrpc::WaitingThread;
+use raft_types::{ServerId, Term};
 
 use super::nanos::Nanos;
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use harness_core::limits::{BURST_MAX, BURST_SPAN, LOADS_MAX, LOADS_PER_REASON, RATE_MAX, RATE_SPAN};
 use harness_core::{Violation, rule};
-use labraft::ServerId;
+use raft_types::ServerId;
 
 use super::nanos::Nanos;
 use super::reported::Reported;

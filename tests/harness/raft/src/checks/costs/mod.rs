@@ -20,11 +20,11 @@ use harness_core::limits::QUIET_AFTER;
 use harness_core::thread_dump::stuck_event_loop;
 use harness_core::{FaultFreePeriod, Nodes, Scope, Strictness, Violation};
 use labgrading::FIRST_WAIT;
-use labraft::{
-    AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, InstallSnapshotReply, PersistentState,
-    RequestVoteArgs, ServerId,
-};
 use labrpc::{Event, Leg, Message, NodeId, What, World};
+use raft_types::{
+    AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, InstallSnapshotReply, RequestVoteArgs,
+    SavedState, ServerId,
+};
 
 use self::disk_writes::{Save, Saves};
 use self::first_timeout::FirstTimeout;
@@ -155,7 +155,7 @@ impl Costs {
                 Ok(())
             }
             What::Saved { node, kept, bytes, body, blob, .. } if self.scope >= Scope::Disk => {
-                let (by, state) = (self.server(*node), body.as_any().downcast_ref::<PersistentState>());
+                let (by, state) = (self.server(*node), body.as_any().downcast_ref::<SavedState>());
                 let (Some(by), Some(state)) = (by, state) else { return Ok(()) };
                 let save = Save { state, kept: *kept, bytes: *bytes, snapshot: *blob };
                 self.servers[by].saves.add(by, *node, save, &self.world)

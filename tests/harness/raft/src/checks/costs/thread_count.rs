@@ -2,8 +2,8 @@
 
 use harness_core::limits::THREADS_MAX;
 use harness_core::{Details, Violation, rule};
-use labraft::ServerId;
 use labrpc::{NodeId, World};
+use raft_types::ServerId;
 
 /// The threads of one server, counted periodically.
 #[derive(Debug, Default)]

@@ -2,8 +2,8 @@
 
 use harness_core::rule::{self, Rule};
 use harness_core::{Nodes, Scope, node_of};
-use labraft::{ApplyMsg, ServerId};
 use labrpc::What;
+use raft_types::{ApplyMsg, ServerId};
 
 use super::run::{bytes, command, server};
 use crate::checks::{InformationFlow, RaftEvent};

@@ -2,7 +2,7 @@
 
 use harness_core::limits::{CONTRADICTIONS_MAX, REJECTED_RETRIES_MAX};
 use harness_core::{Scope, rule};
-use labraft::{AppendEntriesArgs, AppendEntriesReply, Term};
+use raft_types::{AppendEntriesArgs, AppendEntriesReply, Term};
 
 use super::run::{Run, append, empty_append, heartbeat, server};
 use crate::checks::{Checks, RaftEvent};

@@ -1,7 +1,7 @@
 //! The checks of membership changes.
 
 use harness_core::rule;
-use labraft::{AppendEntriesArgs, Configuration, Entry, Index};
+use raft_types::{AppendEntriesArgs, Configuration, Entry, Index};
 
 use super::run::{Run, empty_append, heartbeat};
 use crate::checks::RaftEvent;

@@ -2,9 +2,9 @@
 
 use harness_core::rule::Rule;
 use harness_core::{Incarnation, Scope, Violation};
-use labraft::{
+use raft_types::{
     AppendEntriesArgs, AppendEntriesReply, ApplyMsg, Bytes, Command, Configuration, Entry, Index,
-    PersistentState, RequestVoteArgs, RequestVoteReply, ServerId, Term,
+    RequestVoteArgs, RequestVoteReply, SavedState, ServerId, Term,
 };
 
 use crate::checks::{Checks, RaftEvent};
@@ -111,8 +111,7 @@ impl Run {
     }
 
     pub(super) fn save(self, by: ServerId, term: Term, voted_for: Option<ServerId>, log: Log<'_>) -> Run {
-        let state =
-            PersistentState { current_term: term, voted_for, log: entries(log), ..Default::default() };
+        let state = SavedState { current_term: term, voted_for, log: entries(log), ..Default::default() };
         self.event(RaftEvent::Saved { by: server(by), state: &state, kept: 0, snapshot: None })
     }
 

@@ -1,7 +1,7 @@
 //! The checks of snapshots that are saved, sent or delivered.
 
 use harness_core::{Scope, rule};
-use labraft::{ApplyMsg, Index, InstallSnapshotArgs, PersistentState, Term};
+use raft_types::{ApplyMsg, Index, InstallSnapshotArgs, SavedState, Term};
 
 use super::run::{Run, bytes, entries, server};
 use crate::checks::RaftEvent;
@@ -15,7 +15,7 @@ fn run() -> Run {
 }
 
 fn save(term: Term, snapshot: Option<&str>) -> Run {
-    let state = &PersistentState { current_term: 1, last_included: entry_id(1, term), ..Default::default() };
+    let state = &SavedState { current_term: 1, last_included: entry_id(1, term), ..Default::default() };
     run().event(RaftEvent::Saved { by: server(0), state, kept: 0, snapshot: snapshot.map(bytes).as_ref() })
 }
 
@@ -40,7 +40,7 @@ fn a_compacted_log_without_its_snapshot() {
 fn a_snapshot_that_is_saved_before_its_index() {
     let save = |run: Run, index, snapshot: Option<&str>| {
         let (last_included, log) = (entry_id(index, index as Term), entries(&[(1, "a")][index..]));
-        let state = &PersistentState { current_term: 1, last_included, log, ..Default::default() };
+        let state = &SavedState { current_term: 1, last_included, log, ..Default::default() };
         run.event(RaftEvent::Saved { by: server(0), state, kept: 0, snapshot: snapshot.map(bytes).as_ref() })
     };
     let seen = "saved the snapshot up to entry 1 with `last_included` 0";

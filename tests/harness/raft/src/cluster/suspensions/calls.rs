@@ -5,8 +5,8 @@ use std::ops::DerefMut;
 use std::rc::Rc;
 
 use harness_core::{SystemUnderTest, rule};
-use labraft::{EntryId, ServerId};
 use labrpc::NodeId;
+use raft_types::{EntryId, ServerId};
 
 use super::change::MANY;
 use super::clients::{Access, Clients};

@@ -2,8 +2,8 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use labraft::{AppendEntriesArgs, InstallSnapshotArgs, RequestVoteArgs};
 use labrpc::{Leg, Request};
+use raft_types::{AppendEntriesArgs, InstallSnapshotArgs, RequestVoteArgs};
 
 pub(super) const VOTE: &str = RequestVoteArgs::KIND;
 pub(super) const APPEND: &str = AppendEntriesArgs::KIND;

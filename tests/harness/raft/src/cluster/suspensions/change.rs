@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use labraft::ServerId;
 use labrpc::{Effect, Kinds, Leg, LinkRule, LinkRuleId, Links};
+use raft_types::ServerId;
 
 use super::cases::{APPEND, Change, Interim, SNAPSHOT, Suspended};
 use super::clients::Clients;

@@ -2,8 +2,8 @@
 
 use std::ops::DerefMut;
 
-use labraft::ServerId;
 use labrpc::NodeId;
+use raft_types::ServerId;
 
 use crate::cluster::Cluster;
 

@@ -4,8 +4,8 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use harness_core::SystemUnderTest;
-use labraft::{EntryId, ServerId};
 use labrpc::{Effect, Kinds, Leg, LinkRule, LinkRuleId, Links};
+use raft_types::{EntryId, ServerId};
 
 use super::cases::{APPEND, Case, Change, Suspended};
 use super::clients::{Access, Clients};

@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use harness_core::Context;
 use harness_core::source_files::{is_above_raft, is_students};
-use labraft::ServerId;
 use labrpc::{ThreadInfo, ThreadRole, World};
+use raft_types::ServerId;
 
 use crate::server::is_query;
 
