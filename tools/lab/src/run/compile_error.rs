@@ -19,6 +19,10 @@ const KNOWN: [(&[&str], &str); 2] = [
 const NO_POISONING: &str = "labrpc's locks return the guard itself, not a `Result` as std's do. Write \
     `self.state.lock()` without `.unwrap()` or `.expect(..)`, whatever else the compiler suggests.";
 
+const FOREIGN_TYPE: &str = "Of the kit's types, only `PersistentState` and `Persister` are in your Raft's crate. For \
+    any other type, write a function instead of this `impl`, such as `fn last_index(args: &AppendEntriesArgs)`, or \
+    implement a trait of your own.";
+
 /// Crates that students reach for, and what the labs have instead. The compiler suggests `cargo add`.
 const OTHER_CRATES: [(&[&str], &str); 5] = [
     (&["log", "env_logger", "tracing_subscriber"], "For logging, use `tracing`, as in `tracing::info!(..)`."),
@@ -65,6 +69,9 @@ impl CompileError {
                     ));
                 }
             }
+        }
+        if matches!(self.code.as_deref(), Some("E0116" | "E0117")) {
+            return Some(FOREIGN_TYPE.into());
         }
         let matches = |fragments: &[&str]| fragments.iter().all(|fragment| self.message.contains(fragment));
         KNOWN.iter().find(|(fragments, _)| matches(fragments)).map(|(_, fix)| fix.to_string())

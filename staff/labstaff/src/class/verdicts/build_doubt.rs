@@ -3,7 +3,7 @@
 use lab::kit::Code;
 use serde::{Deserialize, Serialize};
 
-use super::outcome::{Status, SubmissionOutcome};
+use super::outcome::SubmissionOutcome;
 use crate::class::intake::files::{KIT_FILE, may_be_work};
 use crate::class::intake::submission::Submission;
 
@@ -38,13 +38,7 @@ impl BuildDoubt {
         code: Code,
         compiler: Option<&str>,
     ) -> Vec<BuildDoubt> {
-        let errors = match outcome {
-            SubmissionOutcome::Refused(refused) if refused.status == Status::DoesNotCompile => {
-                &refused.errors
-            }
-            SubmissionOutcome::Graded { not_built: Some(lab), .. } => &lab.errors,
-            _ => return Vec::new(),
-        };
+        let Some(errors) = outcome.compile_errors() else { return Vec::new() };
         let has = |codes: &[&str]| codes.iter().any(|code| errors.contains(&format!("error[{code}]")));
         let mut own_files =
             submission.ignored.iter().filter(|file| !submission.changed_kit_files.contains(&file.path));
@@ -83,7 +77,7 @@ mod tests {
     use super::BuildDoubt::{ChangedKitFile, MissingModule, NewerCompiler, Reference};
     use super::*;
     use crate::class::tests::samples::{RAFT, kit, write};
-    use crate::class::verdicts::outcome::Refused;
+    use crate::class::verdicts::outcome::{Refused, Status};
 
     #[test]
     fn a_change_to_the_kits_own_file_is_not_a_missing_module() {

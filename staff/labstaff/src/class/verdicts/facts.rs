@@ -97,6 +97,7 @@ impl Left {
 impl Facts {
     pub(super) fn of(name: &str, submission: &Submission, outcome: &SubmissionOutcome) -> Facts {
         let status = match outcome {
+            _ if outcome.extends_foreign_type() => Status::Skipped,
             SubmissionOutcome::Graded { grades, .. } if fault_in(grades).is_none() => Status::Graded,
             SubmissionOutcome::Graded { .. } | SubmissionOutcome::KitTrouble(_) => Status::KitTrouble,
             SubmissionOutcome::Refused(refused) => refused.status,
@@ -157,4 +158,21 @@ fn lines_to_look_at(submission: &Submission) -> Vec<Line> {
     let line =
         |note: &lint::Finding| Line { path: note.path.clone(), line: note.line, what: note.problem().into() };
     lint::notes(&files).iter().map(line).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::outcome::Refused;
+    use super::*;
+
+    #[test]
+    fn an_impl_that_an_earlier_kit_allowed_gives_no_score() {
+        let status = |errors: &str| {
+            let refused = Refused { status: Status::DoesNotCompile, errors: errors.into() };
+            Facts::of("ann", &Submission::default(), &SubmissionOutcome::Refused(refused)).status
+        };
+        assert_eq!(status("hint: a fix\nerror[E0116]: cannot define inherent `impl`"), Status::Skipped);
+        assert_eq!(status("error[E0117]: only traits defined in the current crate"), Status::Skipped);
+        assert_eq!(status("error[E0308]: mismatched types\n9 | // error[E0116]"), Status::DoesNotCompile);
+    }
 }

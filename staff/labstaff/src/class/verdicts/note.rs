@@ -23,6 +23,11 @@ fn has_unwritten_raft(grades: &Grades) -> bool {
 /// A short note on the outcome.
 pub(crate) fn note(submission: &Submission, outcome: &SubmissionOutcome) -> String {
     match outcome {
+        _ if outcome.extends_foreign_type() => {
+            "an `impl` for one of the kit's types does not compile, though earlier kits allowed it; replace it with \
+             functions, and grade again"
+                .into()
+        }
         SubmissionOutcome::Graded { grades, not_built, changed, .. } => {
             let mut note = match fault_in(grades) {
                 Some(grade) if !grade.has_verdict() => {

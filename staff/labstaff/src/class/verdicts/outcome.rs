@@ -29,6 +29,23 @@ pub(crate) enum SubmissionOutcome {
     KitTrouble(String),
 }
 
+impl SubmissionOutcome {
+    /// The compiler's errors, if a lab does not compile.
+    pub(crate) fn compile_errors(&self) -> Option<&str> {
+        match self {
+            SubmissionOutcome::Refused(Refused { status: Status::DoesNotCompile, errors })
+            | SubmissionOutcome::Graded { not_built: Some(NotBuilt { errors, .. }), .. } => Some(errors),
+            _ => None,
+        }
+    }
+
+    /// True if the code has an `impl` for another crate's type. The student's own, earlier kit may have allowed that.
+    pub(crate) fn extends_foreign_type(&self) -> bool {
+        let is_meant = |line: &str| line.starts_with("error[E0116]") || line.starts_with("error[E0117]");
+        self.compile_errors().is_some_and(|errors| errors.lines().any(is_meant))
+    }
+}
+
 /// A lab in a submission that failed to build.
 pub(crate) struct NotBuilt {
     /// The lab ID.
@@ -53,7 +70,7 @@ pub(crate) enum Status {
     DoesNotCompile,
     NotAllowed,
     NothingToGrade,
-    /// It is unclear which files to grade.
+    /// It is unclear which files to grade, or they may need an earlier kit.
     Skipped,
     /// The kit or the machine has left tests without a verdict, and no decision settles them.
     KitTrouble,
