@@ -6,16 +6,45 @@ use std::path::Path;
 
 use lab::Error;
 use lab::build::scenario::{self, Subject};
+use lab::kit::{Code, Kit};
+use lab::os::disk;
 use lab::run::scenario::Runner;
 use labgrading::Stage;
 use labgrading::scenario::StageRules;
 use labquiz::{Part, Solution};
-use labworktree::Overlay;
+use labworktree::{Overlay, WorkTree};
 
 pub(crate) struct Builds<'a> {
     solution: &'a Solution<'a>,
     /// The learner's code as it is, once a puzzle has needed it.
     own: RefCell<BTreeMap<Subject, Runner>>,
+}
+
+/// Builds the harness for `parts` in the learner's own `kit`, and links it into the copy, once for each lab. The copy then
+/// compiles only the learner's crates, and `cargo lab play` needs no second build of the harness.
+pub(crate) fn share_harness(kit: &Kit, tree: &WorkTree, parts: &[Part<'_>]) -> Result<(), Error> {
+    let marker = |part: &Part<'_>| tree.kit().root().with_file_name(format!("has-lab-{}", part.lab.id));
+    if parts.iter().all(|part| marker(part).exists()) {
+        return Ok(());
+    }
+    for part in parts {
+        match scenario::build_unchecked(
+            kit,
+            Code::STUDENT,
+            subject_of(part.stages[0]),
+            Some(&mut String::new()),
+        ) {
+            Err(error @ Error::Interrupted(_)) => return Err(error),
+            // The build in the copy reports the error.
+            Err(_) => return Ok(()),
+            Ok(_) => {}
+        }
+    }
+    tree.link_libraries_again(kit)?;
+    for part in parts {
+        disk::write(&marker(part), "")?;
+    }
+    Ok(())
 }
 
 impl<'a> Builds<'a> {

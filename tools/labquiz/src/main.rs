@@ -68,6 +68,7 @@ fn run(arguments: &QuizArguments) -> Result<u8, Error> {
     let tests = catalog.tests.iter().collect();
     let solution = Solution { catalog, tree: &tree, kit: tree.kit(), code: Code::STUDENT, files, tests };
     let changes = Changes::find(&solution, &stages, seed)?;
+    builds::share_harness(&kit, &tree, &changes.parts)?;
     let builds = Builds::new(&solution);
     let mut finder = Finder::new(changes, &builds);
     let mut page = QuizPage::new(kit.clone(), arguments.port.unwrap_or(0), !arguments.no_open);

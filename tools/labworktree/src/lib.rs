@@ -144,6 +144,16 @@ impl WorkTree {
         Ok(())
     }
 
+    /// Replaces the build folder of a tree from [`WorkTree::of_sources`] with links to the libraries that `kit` has now.
+    ///
+    /// # Errors
+    ///
+    /// If the tree cannot be written.
+    pub fn link_libraries_again(&self, kit: &Kit) -> Result<(), Error> {
+        self.discard_what_was_built()?;
+        self.seed_from(kit, Builds::OwnScenarios)
+    }
+
     /// The kit's own files, keyed by relative path.
     pub fn files(&self) -> &BTreeMap<PathBuf, Vec<u8>> {
         &self.original
