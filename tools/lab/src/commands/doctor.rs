@@ -19,7 +19,7 @@ use crate::{os, students};
 const OLDEST_RUST: (u32, u32) = (1, 89);
 
 /// The disk space that the required stages take with every command. The book quotes this figure.
-const SPACE_NEEDED_MB: u64 = 2_000;
+const SPACE_NEEDED_MB: u64 = 1_200;
 
 /// A folder that exists only in the staff kit.
 const STAFF: &str = "staff/labstaff";
