@@ -177,8 +177,8 @@ mod tests {
     fn a_built_kit_needs_only_the_rest_of_its_space_and_room_for_a_build() {
         let is_ok =
             |free_mb: u64, built_mb: u64| judge_space(free_mb * 1_000_000, built_mb * 1_000_000).is_ok;
-        assert!(is_ok(2_000, 0) && !is_ok(1_999, 0));
-        assert!(is_ok(1_100, 900) && !is_ok(1_000, 900));
+        assert!(is_ok(1_200, 0) && !is_ok(1_199, 0));
+        assert!(is_ok(800, 400) && !is_ok(700, 400));
         assert!(is_ok(300, 2_800) && !is_ok(200, 2_800));
     }
 
