@@ -26,7 +26,12 @@ use crate::terminal::{self, fitted, interrupt};
 use crate::threads;
 
 /// The package with the kit's stages.
-pub(super) const LIBRARY: &str = "harness-stages";
+const LIBRARY: &str = "harness-stages";
+
+/// True if the stages do not compile as a library. They are then built again, as programs.
+pub(super) fn is_in_library(error: &Error) -> bool {
+    matches!(error, Error::DoesNotCompile { package, .. } if package == LIBRARY)
+}
 
 /// The relevant parts of a line of cargo's output.
 #[derive(Deserialize)]
@@ -151,10 +156,6 @@ impl Failed {
         }
     }
 
-    fn is_in_library(&self) -> bool {
-        matches!(&self.error, Error::DoesNotCompile { package, .. } if package == LIBRARY)
-    }
-
     /// The package at fault, if it is one of the `traced` ones.
     pub(super) fn traced_package(&self, traced: &[&str]) -> Option<&str> {
         match &self.error {
@@ -203,7 +204,7 @@ pub(super) fn with_recovery(
     }
     if let Err(failed) = &mut result {
         failed.blame_machine(kit);
-        let is_repeated = failed.traced_package(traced).is_some() || failed.is_in_library();
+        let is_repeated = failed.traced_package(traced).is_some() || is_in_library(&failed.error);
         if !matches!(failed.error, Error::Machine(_)) && !is_repeated {
             show(&failed.held, log);
         }
@@ -225,11 +226,8 @@ pub(super) fn errors_of(
 ) -> Result<Vec<LocatedError>, Error> {
     match with_recovery(kit, what, command, &[], Some(&mut String::new())) {
         Ok(_) => Ok(Vec::new()),
-        Err(Failed { error: Error::DoesNotCompile { package, .. }, located_errors, .. })
-            if package != LIBRARY =>
-        {
-            Ok(located_errors)
-        }
+        Err(failed) if is_in_library(&failed.error) => Err(failed.error),
+        Err(Failed { error: Error::DoesNotCompile { .. }, located_errors, .. }) => Ok(located_errors),
         Err(failed) => Err(failed.error),
     }
 }

@@ -8,7 +8,7 @@ use std::process::Command;
 
 use labgrading::{Lab, Stage};
 
-use super::cargo::{LIBRARY, LocatedError, errors_of, message_format};
+use super::cargo::{LocatedError, errors_of, is_in_library, message_format};
 use super::tracing::{self, Build};
 use crate::error::Error;
 use crate::kit::{Code, Kit};
@@ -20,7 +20,7 @@ use crate::students;
 /// The options that select the package of the kit's programs, and the one that has their features.
 pub(super) const PACKAGES: [&str; 2] = ["--package=harness-programs", "--package=harness-api"];
 
-/// The program that links [`LIBRARY`].
+/// The program that links `harness-stages`.
 const SHARED_PROGRAM: &str = "graded";
 
 /// The package of the stages in the folder `tests`.
@@ -52,7 +52,7 @@ impl Layout {
 /// If the tests have a real error, the second build shows it.
 fn with_either_layout<T>(mut build: impl FnMut(Layout) -> Result<T, Error>) -> Result<T, Error> {
     match build(Layout::Shared) {
-        Err(Error::DoesNotCompile { package, .. }) if package == LIBRARY => build(Layout::Separate),
+        Err(error) if is_in_library(&error) => build(Layout::Separate),
         result => result,
     }
 }
