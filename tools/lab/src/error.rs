@@ -29,6 +29,8 @@ pub enum Error {
         package: String,
         /// True if it is one of the student's crates.
         is_students: bool,
+        /// The compiler's errors, which may be coloured.
+        errors: String,
     },
     /// The student's code uses unseeded randomness, so it is not run.
     NotRepeatable(String),
@@ -170,13 +172,13 @@ impl Display for Error {
                 let words = lint::describe(refusals);
                 write!(f, "this code cannot be graded, so nothing was built:\n{}", words.trim_end())
             }
-            Error::DoesNotCompile { package, is_students: true } => {
+            Error::DoesNotCompile { package, is_students: true, .. } => {
                 write!(
                     f,
                     "{package} does not compile, so nothing was graded; the compiler's errors are above"
                 )
             }
-            Error::DoesNotCompile { package, is_students: false } => {
+            Error::DoesNotCompile { package, is_students: false, .. } => {
                 write!(
                     f,
                     "{package}, which is part of the kit, does not compile; `cargo lab doctor` shows which \

@@ -293,12 +293,8 @@ fn run(
         progress.make_room(|| show(&held, log));
         return Ok(output);
     }
-    Err(Failed {
-        located_errors,
-        reused,
-        held,
-        ..failure(what, first_error, &cargos_own.join().unwrap_or_default())
-    })
+    let failed = failure(what, first_error, &located_errors, &cargos_own.join().unwrap_or_default());
+    Err(Failed { located_errors, reused, held, ..failed })
 }
 
 /// Fails if the build has been interrupted.
@@ -430,7 +426,7 @@ fn read_own(
 }
 
 /// Explains a failed build using its first compiler error or, if there is none, cargo's own message.
-fn failure(what: &str, first_error: Option<FirstError>, said: &str) -> Failed {
+fn failure(what: &str, first_error: Option<FirstError>, errors: &[LocatedError], said: &str) -> Failed {
     if let Some(FirstError { package, error, is_in_source }) = first_error {
         if !is_in_source {
             let text = format!("the compiler failed while compiling {package} ({})", error.message);
@@ -438,7 +434,8 @@ fn failure(what: &str, first_error: Option<FirstError>, said: &str) -> Failed {
         }
         let is_students = is_students_crate(&package);
         let is_doubtful = !is_students && package != LIBRARY;
-        let failed = Failed::from(Error::DoesNotCompile { package, is_students });
+        let errors = errors.iter().map(|error| error.text.as_str()).collect();
+        let failed = Failed::from(Error::DoesNotCompile { package, is_students, errors });
         return Failed { first_error: Some(error.into()), is_doubtful, ..failed };
     }
     if let Some((package, ending)) = compiler_that_ended(said) {
@@ -474,8 +471,9 @@ mod tests {
     fn a_program_that_smart_app_control_blocks_is_explained() {
         let said = "error: failed to run custom build command for `serde`\n\nCaused by:\n  \
                     An Application Control policy has blocked this file. (os error 4551)\n";
-        let explains =
-            |said| super::failure("the tests", None, said).error.to_string().contains("Smart App Control");
+        let explains = |said| {
+            super::failure("the tests", None, &[], said).error.to_string().contains("Smart App Control")
+        };
         assert!(explains(said) && !explains("error: Access is denied. (os error 5)"));
     }
 }

@@ -43,7 +43,7 @@ pub(crate) fn first_broken_lab(
             .map_err(|failed| failed.error)
         {
             Ok(_) => {}
-            Err(Error::DoesNotCompile { package, is_students })
+            Err(Error::DoesNotCompile { package, is_students, .. })
                 if is_students || package.starts_with("harness") =>
             {
                 return Ok(Some((lab, errors)));

@@ -112,7 +112,7 @@ pub(super) fn grade_and_save(
     let _busy = busy::announce(kit);
     let binaries = build::working_stages(catalog, kit, tests, code).inspect_err(|error| {
         if format == Format::Json && !matches!(error, Error::Interrupted(_)) {
-            let reason = reason(catalog, kit, tests, code, error);
+            let reason = reason(error);
             put(format_args!(
                 "{}\n",
                 show::json_of_unbuilt(tests, code, error, &reason, ungraded::files(kit).as_deref())
@@ -199,12 +199,10 @@ pub(super) fn grade_and_save(
     verdict(&grades)
 }
 
-/// Why nothing was built. The compiler's errors have gone to standard error, so a second build collects them.
-fn reason(catalog: &Catalog, kit: &Kit, tests: &[&Test], code: Code, error: &Error) -> String {
-    let Error::DoesNotCompile { package, .. } = error else { return error.to_string() };
-    let mut errors = String::new();
-    _ = build::stages(catalog, kit, tests, code, Some(&mut errors));
-    format!("{package} does not compile\n{}", strip_str(&errors)).trim_end().into()
+/// Why nothing was built, with the compiler's errors.
+fn reason(error: &Error) -> String {
+    let Error::DoesNotCompile { package, errors, .. } = error else { return error.to_string() };
+    format!("{package} does not compile\n{}", strip_str(errors)).trim_end().into()
 }
 
 /// The work after `tests` have got these results. If they were named, the stage of the first that is open is chosen.
