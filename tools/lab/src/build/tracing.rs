@@ -4,7 +4,7 @@
 //! diagnostics are discarded and it is built as written. Any errors then come from the plain code.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File};
+use std::fs::File;
 use std::mem;
 use std::path::PathBuf;
 use std::process::Command;
@@ -101,7 +101,5 @@ pub(super) fn features(packages: &[&str]) -> Vec<String> {
 
 /// False for a course's own lab that has no such feature. The attribute is then always on.
 fn has_feature(kit: &Kit, lab: &Lab) -> bool {
-    let text = fs::read_to_string(kit.root().join(&lab.package).join("Cargo.toml")).unwrap_or_default();
-    let manifest = text.parse::<toml::Table>().unwrap_or_default();
-    manifest.get("features").is_some_and(|features| features.get(FEATURE).is_some())
+    kit.manifest(lab).get("features").is_some_and(|features| features.get(FEATURE).is_some())
 }

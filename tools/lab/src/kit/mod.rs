@@ -291,6 +291,12 @@ impl Kit {
         problems
     }
 
+    /// The manifest of a lab's package; empty if it is unreadable, which Cargo then reports.
+    pub(crate) fn manifest(&self, lab: &Lab) -> toml::Table {
+        let text = std::fs::read_to_string(self.root.join(&lab.package).join("Cargo.toml"));
+        text.unwrap_or_default().parse().unwrap_or_default()
+    }
+
     /// A cargo command that runs on this copy.
     pub fn cargo(&self) -> Command {
         let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));

@@ -113,7 +113,7 @@ impl Graded {
     pub(super) fn withhold_hidden(&mut self, hidden: &BTreeSet<String>) -> usize {
         let mut withheld = 0;
         for test in self.tests.iter_mut().filter(|test| !test.passed && test.report.is_some()) {
-            let Some(class) = test.class.filter(|_| test.settled.is_none()) else { continue };
+            let (Some(class), None) = (test.class, &test.settled) else { continue };
             let id = &test.id;
             let why = match test.on_hidden_seed {
                 _ if test.hidden || hidden.contains(id) => {

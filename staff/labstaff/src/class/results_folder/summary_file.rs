@@ -43,8 +43,10 @@ impl Entry {
 
     /// The points and their maximum; `None` if exports gave it no score.
     pub(crate) fn score(&self) -> Option<(u32, u32)> {
-        let points = self.points.filter(|_| self.status.has_score() && self.max_points > 0)?;
-        Some((points, self.max_points))
+        if !self.status.has_score() || self.max_points == 0 {
+            return None;
+        }
+        Some((self.points?, self.max_points))
     }
 
     /// True if the report has the same grade, for the same files and tests.
