@@ -40,7 +40,7 @@ fn parsed<T: FromArgMatches>(matches: &ArgMatches) -> T {
 }
 
 fn run_labstaff() -> Result<u8, Error> {
-    let progress = "building the staff's commands";
-    let program = on_demand::build(&Kit::find()?, "labstaff", None, "the staff's commands", progress)?;
+    commands::watch_for_interrupts()?;
+    let program = on_demand::build(&Kit::find()?, "labstaff", "the staff's commands")?;
     os::exec(Command::new(program).args(env::args_os().skip(1)))
 }

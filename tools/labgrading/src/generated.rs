@@ -8,15 +8,7 @@ use std::path::Path;
 use std::{env, fs};
 
 use crate::kit_files::{CATALOG_FILE, kit_root};
-use crate::{Catalog, Requirement, Stage, bytes_hash};
-
-/// The variable in which a build script states the [`catalog_hash`] of its tests. Cargo repeats it in every build.
-pub const CATALOG_HASH: &str = "CATALOG_HASH";
-
-/// Identifies the catalogue of the kit at `root`.
-pub fn catalog_hash(root: &Path) -> String {
-    bytes_hash(&fs::read(root.join(CATALOG_FILE)).unwrap_or_default())
-}
+use crate::{Catalog, Requirement, Stage};
 
 /// Generates the `#[test]` functions of a package with graded tests; call it from the build script. A stage's file
 /// includes them with `include!(concat!(env!("OUT_DIR"), "/raft_2a.rs"))`. If the catalogue lacks the stage, a file
@@ -69,7 +61,6 @@ fn load_catalog() -> Option<Catalog> {
     // With an absolute path, a kit that is copied together with its `target` folder would watch the original's file.
     let up = "../".repeat(here.components().count() - root.components().count());
     println!("cargo::rerun-if-changed={up}{CATALOG_FILE}");
-    println!("cargo::rustc-env={CATALOG_HASH}={}", catalog_hash(root));
     let catalog = Catalog::load().inspect_err(|mistake| println!("cargo::error={mistake}")).ok()?;
     println!("cargo::rustc-check-cfg=cfg(in_catalog, values(any()))");
     // Parsing the catalogue takes longer than many tests do, so the harness gets the labs from this variable.

@@ -90,8 +90,6 @@ enum Mode {
     Worker,
     /// Print what the code supports, as JSON
     Probe,
-    /// Print the hash of the source files that this program was built from
-    Source,
 }
 
 /// Runs the command that the arguments name, on the code that `harness::link` has supplied.
@@ -107,17 +105,6 @@ pub fn main() -> ExitCode {
         Mode::Quiz(search) => search_for_quiz(&search, mark_verdict),
         Mode::Worker => {
             serve_search();
-            Ok(ExitCode::SUCCESS)
-        }
-        Mode::Source => {
-            let hashes = [
-                harness_raft::code().source_hash,
-                #[cfg(feature = "kv")]
-                harness_kv::code().source_hash,
-                #[cfg(feature = "shard")]
-                harness_shard::code().source_hash,
-            ];
-            print(&hashes.join("-"));
             Ok(ExitCode::SUCCESS)
         }
         Mode::Probe => {

@@ -1,7 +1,7 @@
 //! Seeds the build folder of a copy of the kit with what the original has compiled.
 //!
 //! [`seed`] copies only listed packages. None of them depends on a student's crate or a test, so no solution can reach the copy.
-//! Cargo still decides what is up to date, from the modification times, which are copied too.
+//! The original first loses what is outdated. Cargo then decides what is up to date, from the modification times, which are copied too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -56,7 +56,7 @@ pub enum Builds {
 ///
 /// If anything fails, the folder is not created, and the copy builds from scratch.
 pub fn seed(original: &Kit, copy: &Kit, builds: Builds, is_equivalent: impl Fn(&Path) -> bool) {
-    if copy.target().exists() {
+    if copy.target().exists() || lab::build::remove_outdated(original).is_err() {
         return;
     }
     let mut own = LIBRARIES.to_vec();

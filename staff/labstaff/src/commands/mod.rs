@@ -45,9 +45,8 @@ pub fn main() -> Result<u8, Error> {
 }
 
 fn run_labmaintain() -> Result<u8, Error> {
-    let progress = "building the maintainers' commands";
-    let program =
-        on_demand::build(&Kit::find()?, "labmaintain", None, "the maintainers' commands", progress)?;
+    commands::watch_for_interrupts()?;
+    let program = on_demand::build(&Kit::find()?, "labmaintain", "the maintainers' commands")?;
     os::exec(Command::new(program).args(env::args_os().skip(1)))
 }
 

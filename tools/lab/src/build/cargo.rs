@@ -8,11 +8,12 @@ use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 
 use labgrading::early_exit::Shortage;
-use labgrading::{CATALOG_HASH, catalog_hash};
 use serde::Deserialize;
 
 use super::activity::Activity;
+use super::current::Builder;
 use super::ending::{Ending, compiler_that_ended, shortage_for_compiler};
+use super::record::Record;
 use super::recovery::Mark;
 use super::warnings::{Span, Subject};
 use crate::error::Error;
@@ -26,7 +27,7 @@ use crate::terminal::{self, fitted, interrupt};
 use crate::threads;
 
 /// The package with the kit's stages.
-const LIBRARY: &str = "harness-stages";
+pub(super) const LIBRARY: &str = "harness-stages";
 
 /// True if the stages do not compile as a library. They are then built again, as programs.
 pub(super) fn is_in_library(error: &Error) -> bool {
@@ -46,9 +47,6 @@ struct CargoMessage {
     /// True for an artifact of an earlier build.
     #[serde(default)]
     fresh: bool,
-    /// The variables that a build script has set.
-    #[serde(default)]
-    env: Vec<(String, String)>,
 }
 
 #[derive(Deserialize)]
@@ -179,34 +177,34 @@ struct FirstError {
 ///
 /// If one of the `traced` packages does not compile, no diagnostic is shown, because the caller builds it again.
 pub(super) fn with_recovery(
-    kit: &Kit,
+    builder: &mut Builder<'_>,
     what: &'static str,
     command: impl Fn() -> Command,
     traced: &[&str],
-    mut log: Option<&mut String>,
 ) -> Result<Output, Failed> {
+    let kit = builder.kit;
     let mark = Mark::set(kit.target())?;
-    let mut result = run(kit, command(), what, &mark, traced, log.as_deref_mut());
+    let mut result = run(builder, command(), what, &mark, traced);
     if let Err(Failed { is_doubtful: true, reused, .. }) = &result
         && mark.was_found
         && mark.remove_suspects(reused)?
     {
         terminal::say("an interrupted build may have left incomplete libraries; building them again");
-        if let Some(log) = &mut log {
+        if let Some(log) = &mut builder.log {
             log.clear();
         }
-        result = run(kit, command(), what, &mark, traced, log.as_deref_mut());
+        result = run(builder, command(), what, &mark, traced);
     }
     if result.as_ref().is_err_and(Failed::is_unexplained) {
         let mut alone = command();
         alone.env("CARGO_BUILD_JOBS", "1");
-        result = run(kit, alone, what, &mark, traced, log.as_deref_mut());
+        result = run(builder, alone, what, &mark, traced);
     }
     if let Err(failed) = &mut result {
         failed.blame_machine(kit);
         let is_repeated = failed.traced_package(traced).is_some() || is_in_library(&failed.error);
         if !matches!(failed.error, Error::Machine(_)) && !is_repeated {
-            show(&failed.held, log);
+            show(&failed.held, builder.log.as_deref_mut());
         }
     }
     match &result {
@@ -220,11 +218,11 @@ pub(super) fn with_recovery(
 
 /// Builds like [`with_recovery`], and returns the compiler's errors; none if the build succeeds.
 pub(super) fn errors_of(
-    kit: &Kit,
+    builder: &mut Builder<'_>,
     what: &'static str,
     command: impl Fn() -> Command,
 ) -> Result<Vec<LocatedError>, Error> {
-    match with_recovery(kit, what, command, &[], Some(&mut String::new())) {
+    match with_recovery(builder, what, command, &[]) {
         Ok(_) => Ok(Vec::new()),
         Err(failed) if is_in_library(&failed.error) => Err(failed.error),
         Err(Failed { error: Error::DoesNotCompile { .. }, located_errors, .. }) => Ok(located_errors),
@@ -248,21 +246,17 @@ fn show(text: &str, log: Option<&mut String>) {
 
 /// Runs cargo. `what` describes the binaries to the user.
 fn run(
-    kit: &Kit,
+    builder: &mut Builder<'_>,
     mut cargo: Command,
     what: &'static str,
     mark: &Mark,
     traced: &[&str],
-    mut log: Option<&mut String>,
 ) -> Result<Output, Failed> {
+    let Builder { kit, log, record, .. } = builder;
     cargo.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let activity = Arc::new(Activity::new());
     let mut group = Group::start(cargo, kit.has_submissions).map_err(cannot_run)?;
     mark.note_group(group.cargo.id())?;
-    if interrupt::requested() {
-        // This build may have started while the others were being terminated.
-        process_group::end();
-    }
     let progress = Arc::new(Progress::new(format!("building {what}")));
     let errors = group.cargo.stderr.take().expect("its errors are piped");
     let cargos_own = read_own(errors, what, progress.clone(), Arc::downgrade(&activity))
@@ -278,7 +272,7 @@ fn run(
         }
     };
     let Built { output, first_error, located_errors, reused } =
-        read_messages(kit, output, &activity, is_verbose, on_diagnostic)?;
+        read_messages(kit, record, output, &activity, is_verbose, on_diagnostic)?;
     let status = group.cargo.wait().map_err(cannot_run)?;
     if interrupt::is_cancelled() {
         // The next build starts at once. Waiting for the group could take long, because it lasts until its zombies are
@@ -290,7 +284,7 @@ fn run(
     }
     check_interrupt()?;
     if status.success() {
-        progress.make_room(|| show(&held, log));
+        progress.make_room(|| show(&held, log.as_deref_mut()));
         return Ok(output);
     }
     let failed = failure(what, first_error, &located_errors, &cargos_own.join().unwrap_or_default());
@@ -305,7 +299,7 @@ pub(super) fn check_interrupt() -> Result<(), Error> {
     }
 }
 
-fn cannot_run(error: std::io::Error) -> Error {
+pub(super) fn cannot_run(error: std::io::Error) -> Error {
     Error::of_io(format!("cannot run cargo: {error}"), &error)
 }
 
@@ -316,8 +310,6 @@ pub(super) struct Output {
     pub(super) programs: BTreeMap<String, PathBuf>,
     /// The first warning about a finished function, on one line, in the last lab that has one.
     pub(super) warning: Option<String>,
-    /// True if tests were generated from another version of the catalogue.
-    pub(super) has_other_catalog: bool,
 }
 
 /// The outcome of a build, according to cargo's messages.
@@ -333,6 +325,7 @@ struct Built {
 /// each with whether it has a place in the code.
 fn read_messages(
     kit: &Kit,
+    record: &mut Record,
     output: ChildStdout,
     activity: &Activity,
     is_verbose: bool,
@@ -342,8 +335,6 @@ fn read_messages(
     let mut warned_package = String::new();
     for line in BufReader::new(output).lines() {
         let Ok(message) = serde_json::from_str::<CargoMessage>(&line.map_err(cannot_run)?) else { continue };
-        built.output.has_other_catalog |=
-            message.env.iter().any(|(name, hash)| name == CATALOG_HASH && *hash != catalog_hash(kit.root()));
         let package = message.package_id.as_deref().map(package_name).unwrap_or_default().to_owned();
         if let Some(diagnostic) = message.message.filter(|_| message.reason == "compiler-message") {
             let is_error = diagnostic.level.starts_with("error");
@@ -376,6 +367,11 @@ fn read_messages(
         } else if let Some(target) = message.target {
             if target.kind.iter().any(|kind| kind == "lib") {
                 activity.note_library(&package);
+            }
+            if message.package_id.is_some_and(|id| id.starts_with("path+")) {
+                for file in &message.filenames {
+                    record.note_artifact(kit, &package, file, message.fresh);
+                }
             }
             if message.fresh && message.executable.is_none() {
                 built.reused.extend(message.filenames);

@@ -13,11 +13,11 @@ use std::{env, fs};
 
 use labgrading::bytes_hash;
 use labgrading::kit_files::CATALOG_FILE;
-use serde::Deserialize;
 
 use super::recovery;
+use super::workspace::Workspace;
 use crate::error::Error;
-use crate::kit::Kit;
+use crate::kit::{Kit, PROFILE};
 use crate::os::{self, disk};
 use crate::run::saved_grades;
 use crate::terminal::say;
@@ -43,7 +43,7 @@ pub fn relaunch(command: &[&str]) -> Result<Option<u8>, Error> {
     if !is_owner || target.join(KITS).is_dir() {
         let own = target.join(KITS).join(bytes_hash(name_of(kit.root()).as_bytes()));
         let mut cargo = Kit::at(kit.root().into(), own.clone()).cargo();
-        cargo.args(command);
+        cargo.args(command).arg(PROFILE);
         if own.is_dir() {
             cargo.arg("--quiet");
         } else {
@@ -66,20 +66,15 @@ pub fn relaunch(command: &[&str]) -> Result<Option<u8>, Error> {
 
 /// The target folder that Cargo uses for the kit. `None` if `program` is not from there.
 fn target_of(kit: &Kit, program: &Path) -> Option<PathBuf> {
-    #[derive(Deserialize)]
-    struct Metadata {
-        target_directory: PathBuf,
-    }
-
     let program = program.canonicalize().ok()?;
     let has_program = |folder: &Path| folder.canonicalize().is_ok_and(|folder| program.starts_with(folder));
     if has_program(kit.target()) {
         return Some(kit.target().into());
     }
+    // A program that Cargo has not started stays with the usual folder.
+    env::var_os("CARGO")?;
     // Only Cargo knows all the places where `build.target-dir` can be set.
-    let mut cargo = Command::new(env::var_os("CARGO")?);
-    let output = cargo.args(["metadata", "--no-deps", "--format-version=1"]).output().ok()?;
-    let target = serde_json::from_slice::<Metadata>(&output.stdout).ok()?.target_directory;
+    let target = Workspace::as_configured(kit).ok()?.target_directory;
     has_program(&target).then_some(target)
 }
 

@@ -1,13 +1,16 @@
-//! Builds the kit's helper binaries, such as `labcheck` and `labnode`, on first use.
+//! Builds the kit's helper binaries, such as `labcheck` and `labplay`, on first use.
 
 use std::env::consts::EXE_SUFFIX;
+use std::io;
 use std::path::PathBuf;
 use std::process::Stdio;
 
 use serde::Deserialize;
 
+use super::cargo::{cannot_run, check_interrupt};
 use crate::error::Error;
-use crate::kit::Kit;
+use crate::kit::{Kit, PROFILE};
+use crate::os::process_group::Group;
 use crate::terminal::progress::Progress;
 
 /// Cargo's message about a program that it has built. The path depends on settings such as `build.target`.
@@ -16,30 +19,24 @@ struct Artifact {
     executable: PathBuf,
 }
 
-/// Builds `package`'s binary, with `feature` if given, and returns its path. `what` names it in error messages.
+/// Builds `package`'s binary, which has no student's code, and returns its path. `what` names it in messages.
 ///
 /// # Errors
 ///
-/// If cargo fails.
-pub fn build(
-    kit: &Kit,
-    package: &str,
-    feature: Option<&str>,
-    what: &str,
-    progress: &'static str,
-) -> Result<PathBuf, Error> {
-    let progress = Progress::new(progress);
+/// If cargo fails, or is interrupted.
+pub fn build(kit: &Kit, package: &str, what: &str) -> Result<PathBuf, Error> {
+    let progress = Progress::new(format!("building {what}"));
     let mut cargo = kit.cargo();
-    cargo.args(["build", "--quiet", "--package", package, "--bin", package]);
-    if let Some(feature) = feature {
-        cargo.args(["--features", feature]);
-    }
-    let built = cargo.arg("--message-format=json-render-diagnostics").stderr(Stdio::inherit()).output();
+    cargo.args(["build", PROFILE, "--quiet", "--package", package, "--bin", package]);
+    cargo.arg("--message-format=json-render-diagnostics").stdin(Stdio::null()).stdout(Stdio::piped());
+    let mut group = Group::start(cargo, false).map_err(cannot_run)?;
+    let output = group.cargo.stdout.take().expect("its output is piped");
+    let messages = io::read_to_string(output).map_err(cannot_run)?;
+    let status = group.cargo.wait().map_err(cannot_run)?;
     drop(progress);
-    let built = built.map_err(|error| Error::Kit(format!("cannot run cargo: {error}")))?;
-    let mut messages = built.stdout.rsplit(|&byte| byte == b'\n');
-    match messages.find_map(|line| serde_json::from_slice::<Artifact>(line).ok()) {
-        Some(artifact) if built.status.success() => Ok(artifact.executable),
+    check_interrupt()?;
+    match messages.lines().rev().find_map(|line| serde_json::from_str::<Artifact>(line).ok()) {
+        Some(artifact) if status.success() => Ok(artifact.executable),
         _ => Err(Error::Kit(format!("cargo could not build {what}; see its output above"))),
     }
 }

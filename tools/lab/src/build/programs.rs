@@ -9,9 +9,10 @@ use std::process::Command;
 use labgrading::{Lab, Stage};
 
 use super::cargo::{LocatedError, errors_of, is_in_library, message_format};
+use super::current::Builder;
 use super::tracing::{self, Build};
 use crate::error::Error;
-use crate::kit::{Code, Kit};
+use crate::kit::{Code, Kit, PROFILE};
 use crate::os::process_group;
 use crate::os::sandbox::{Sandbox, Task};
 use crate::run::installed;
@@ -58,17 +59,13 @@ fn with_either_layout<T>(mut build: impl FnMut(Layout) -> Result<T, Error>) -> R
 }
 
 /// Builds the programs for `stages`, and returns them by stage ID.
-pub(super) fn build(
-    kit: &Kit,
-    stages: &[&Stage],
-    code: Code,
-    mut log: Option<&mut String>,
-) -> Result<Build, Error> {
-    let for_humans = log.is_none();
+pub(super) fn build(builder: &mut Builder<'_>, stages: &[&Stage], code: Code) -> Result<Build, Error> {
+    let kit = builder.kit;
+    let for_humans = builder.log.is_none();
     with_either_layout(|layout| {
         let command =
             |features: &[String]| command(kit, &test_action(features), stages, layout, code, for_humans);
-        let mut built = tracing::build(kit, code, labs_of(stages), WHAT, command, log.as_deref_mut())?;
+        let mut built = tracing::build(builder, code, labs_of(stages), WHAT, command)?;
         // Cargo also builds a package's other programs.
         built.programs.retain(|name, _| stages.iter().any(|stage| layout.program_of(stage) == name));
         make_runnable(kit, &mut built)?;
@@ -81,10 +78,15 @@ pub(super) fn build(
 }
 
 /// Builds like [`build`], and returns the compiler's errors.
-pub(super) fn compile_errors(kit: &Kit, stages: &[&Stage], code: Code) -> Result<Vec<LocatedError>, Error> {
+pub(super) fn compile_errors(
+    builder: &mut Builder<'_>,
+    stages: &[&Stage],
+    code: Code,
+) -> Result<Vec<LocatedError>, Error> {
+    let kit = builder.kit;
     let features = tracing::features(&tracing::packages(kit, code, labs_of(stages)));
     with_either_layout(|layout| {
-        errors_of(kit, WHAT, || command(kit, &test_action(&features), stages, layout, code, false))
+        errors_of(builder, WHAT, || command(kit, &test_action(&features), stages, layout, code, false))
     })
 }
 
@@ -123,7 +125,7 @@ pub(super) fn command(
     for_humans: bool,
 ) -> Command {
     let mut cargo = kit.cargo();
-    cargo.args(action).args(selection(stages, layout));
+    cargo.args(action).arg(PROFILE).args(selection(stages, layout));
     if let Some(feature) = code.feature {
         cargo.args(["--features", feature]);
     }

@@ -31,21 +31,14 @@ pub(super) struct Mark {
     since: SystemTime,
     /// True if the marker already existed, because an earlier build was interrupted.
     pub(super) was_found: bool,
-    _lock: File,
 }
 
 impl Mark {
-    /// Waits for any other build, and creates the marker. If an interrupted build has left one, keeps its timestamp.
+    /// Creates the marker, under the [`lock`]. If an interrupted build has left one, keeps its timestamp.
     pub(super) fn set(target: &Path) -> Result<Mark, Error> {
-        fs::create_dir_all(target).map_err(|error| Error::file("create", target, &error))?;
-        let lock = lock(&target.join(LOCK))?;
-        // The compilers of a killed command can outlive its lock.
-        if let Some((_, Some(group))) = read(target) {
-            process_group::wait_for(group);
-        }
         let left = read(target);
         let since = left.map_or_else(SystemTime::now, |(since, _)| since);
-        let mark = Mark { target: target.to_owned(), since, was_found: left.is_some(), _lock: lock };
+        let mark = Mark { target: target.to_owned(), since, was_found: left.is_some() };
         mark.write("")?;
         Ok(mark)
     }
@@ -92,8 +85,25 @@ impl Mark {
     }
 }
 
-/// Takes the lock at `path`, unless the file system has no locks.
-fn lock(path: &Path) -> Result<File, Error> {
+/// Returns true if a build was interrupted. Its compilers can outlive its lock, so this waits for them.
+pub(super) fn wait_for_interrupted_build(target: &Path) -> bool {
+    let left = read(target);
+    if let Some((_, Some(group))) = left {
+        process_group::wait_for(group);
+    }
+    left.is_some()
+}
+
+/// Waits for any other build, and takes the lock, unless the file system has no locks.
+pub(super) fn lock(target: &Path) -> Result<File, Error> {
+    if target.is_file() {
+        let target = target.display();
+        return Err(Error::Kit(format!(
+            "{target} is a file, but cargo needs a folder there; move or delete the file"
+        )));
+    }
+    fs::create_dir_all(target).map_err(|error| Error::file("create", target, &error))?;
+    let path = &target.join(LOCK);
     let file = File::options().write(true).create(true).truncate(false).open(path);
     let file = file.map_err(|error| Error::file("create", path, &error))?;
     wait_for_lock(|| file.try_lock(), "waiting for the build of another `cargo lab` command")
@@ -143,6 +153,7 @@ mod tests {
         let others = [target.join("debug/deps/libother.rlib"), target.join("thesis/new.csv")];
         let minute = Duration::from_secs(60);
         write(&old, 2 * minute);
+        let _lock = lock(&target).unwrap();
         let mut first = Mark::set(&target).unwrap();
         first.since -= minute;
         assert!(!first.was_found);
@@ -170,6 +181,7 @@ mod tests {
         let start = std::sync::Barrier::new(BUILDS);
         let build = || {
             start.wait();
+            let _lock = lock(target.path()).unwrap();
             let mark = Mark::set(target.path()).unwrap();
             assert!(!mark.was_found);
             let other = File::open(target.path().join(LOCK)).unwrap();

@@ -7,10 +7,11 @@ use labgrading::scenario::{STAGES, Settings, StageRules};
 use labgrading::{Lab, lab_of};
 
 use super::cargo::{LocatedError, errors_of, message_format};
+use super::current::{self, Builder};
 use super::programs::PACKAGES;
-use super::{check_statically, force_rebuild, tracing};
+use super::{check_statically, tracing};
 use crate::error::Error;
-use crate::kit::{Code, Kit, ungraded};
+use crate::kit::{Code, Kit, PROFILE, ungraded};
 use crate::run::scenario::read_scenario;
 use crate::students::up_to_lab;
 
@@ -73,8 +74,10 @@ pub fn build(kit: &Kit, code: Code, subject: Subject, log: Option<&mut String>) 
     if code.is_students() {
         ungraded::warn(kit);
     }
-    check_statically(kit, &code.students_modules(subject.0).collect(), true)?;
-    build_unchecked(kit, code, subject, log)
+    current::build(kit, log, |builder| {
+        check_statically(kit, &code.students_modules(subject.0).collect(), true)?;
+        compile(builder, code, subject)
+    })
 }
 
 /// Like [`build`], but skips the static checks.
@@ -86,16 +89,9 @@ pub fn build_unchecked(
     kit: &Kit,
     code: Code,
     subject: Subject,
-    mut log: Option<&mut String>,
+    log: Option<&mut String>,
 ) -> Result<PathBuf, Error> {
-    let program = compile(kit, code, subject, log.as_deref_mut())?;
-    let built_from = Command::new(&program).arg("source").output();
-    let built_from = built_from.map_err(|error| Error::file("run", &program, &error))?.stdout;
-    if built_from.trim_ascii() == kit.source(code, subject.0)?.as_bytes() {
-        return Ok(program);
-    }
-    force_rebuild(kit)?;
-    compile(kit, code, subject, log)
+    current::build(kit, log, |builder| compile(builder, code, subject))
 }
 
 /// Builds like [`build_unchecked`], and returns the compiler's errors; none if the build succeeds.
@@ -105,19 +101,25 @@ pub fn build_unchecked(
 /// If the kit or the machine is at fault.
 pub fn compile_errors(kit: &Kit, code: Code, subject: Subject) -> Result<Vec<LocatedError>, Error> {
     let features = tracing::features(&tracing::packages(kit, code, subject.labs()));
-    errors_of(kit, WHAT, || command(kit, code, subject, &features, false))
+    current::build(kit, Some(&mut String::new()), |builder| {
+        errors_of(builder, WHAT, || command(kit, code, subject, &features, false))
+    })
 }
 
-fn compile(kit: &Kit, code: Code, subject: Subject, log: Option<&mut String>) -> Result<PathBuf, Error> {
-    let for_humans = log.is_none();
+fn compile(builder: &mut Builder<'_>, code: Code, subject: Subject) -> Result<PathBuf, Error> {
+    let kit = builder.kit;
+    let for_humans = builder.log.is_none();
     let command = |features: &[String]| command(kit, code, subject, features, for_humans);
-    let program = tracing::build(kit, code, subject.labs(), WHAT, command, log)?.programs.remove(PROGRAM);
+    let program = tracing::build(builder, code, subject.labs(), WHAT, command)?.programs.remove(PROGRAM);
     program.ok_or_else(|| Error::Kit(format!("cargo did not build the binary {PROGRAM}")))
 }
 
 fn command(kit: &Kit, code: Code, subject: Subject, features: &[String], for_humans: bool) -> Command {
     let mut cargo = kit.cargo();
-    cargo.args(["build", "--bin", PROGRAM, message_format(for_humans)]).args(PACKAGES).args(features);
+    cargo
+        .args(["build", PROFILE, "--bin", PROGRAM, message_format(for_humans)])
+        .args(PACKAGES)
+        .args(features);
     cargo.args(["--no-default-features", "--features=scenarios"]);
     // The package has a feature for each lab above Raft.
     cargo.args(subject.labs()[1..].iter().map(|lab| format!("--features={}", lab.short_name())));

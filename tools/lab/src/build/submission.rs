@@ -6,6 +6,7 @@ use std::path::Path;
 use labgrading::{Catalog, Lab, Stage, files_under, is_of_module};
 
 use super::cargo::with_recovery;
+use super::current;
 use super::programs::{Layout, command};
 use crate::error::Error;
 use crate::kit::{Code, Kit, pristine};
@@ -39,9 +40,10 @@ pub(crate) fn first_broken_lab(
         let check =
             || command(&copy, &["check", "--offline"], &stages, Layout::Separate, Code::STUDENT, false);
         let mut errors = String::new();
-        match with_recovery(&copy, "your submission", check, &[], Some(&mut errors))
-            .map_err(|failed| failed.error)
-        {
+        let checked = current::build(&copy, Some(&mut errors), |builder| {
+            with_recovery(builder, "your submission", check, &[]).map_err(|failed| failed.error)
+        });
+        match checked {
             Ok(_) => {}
             Err(Error::DoesNotCompile { package, is_students, .. })
                 if is_students || package.starts_with("harness") =>

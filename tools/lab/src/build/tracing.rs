@@ -5,17 +5,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::mem;
 use std::path::PathBuf;
 use std::process::Command;
 
 use labgrading::Lab;
-use labgrading::kit_files::CATALOG_FILE;
 
 use super::cargo::{Failed, Output, with_recovery};
+use super::current::Builder;
 use crate::error::Error;
 use crate::kit::{Code, Kit};
-use crate::os::disk;
 use crate::run::binaries::why_untraced;
 use crate::run::compile_error::{self, FailedBuild};
 use crate::terminal::{self, DULL, fitted, painted};
@@ -38,13 +36,13 @@ pub(super) struct Build {
 
 /// Runs the cargo command that `command` returns, for features that trace as many of the student's `labs` as possible.
 pub(super) fn build<'a>(
-    kit: &Kit,
+    builder: &mut Builder<'_>,
     code: Code,
     labs: impl IntoIterator<Item = &'a Lab>,
     what: &'static str,
     command: impl Fn(&[String]) -> Command,
-    mut log: Option<&mut String>,
 ) -> Result<Build, Error> {
+    let kit = builder.kit;
     let mut own = Vec::from_iter(labs.into_iter().filter(|lab| code.given_for(lab).is_none()));
     own.sort_by_key(|lab| &lab.id);
     own.dedup_by_key(|lab| &lab.id);
@@ -54,15 +52,9 @@ pub(super) fn build<'a>(
     let sources =
         hinted.iter().map(|lab| kit.source(Code::STUDENT, &lab.id)).collect::<Result<Vec<_>, _>>()?;
     let (mut traced, mut untraced) = (packages(kit, code, own.iter().copied()), Vec::new());
-    let mut may_touch_catalog = true;
-    let Output { programs, warning, .. } = loop {
+    let Output { programs, warning } = loop {
         let features = features(&traced);
-        let failed = match with_recovery(kit, what, || command(&features), &traced, log.as_deref_mut()) {
-            // Cargo compares timestamps, and a restored file can have an old one.
-            Ok(Output { has_other_catalog: true, .. }) if mem::take(&mut may_touch_catalog) => {
-                disk::touch(&kit.root().join(CATALOG_FILE))?;
-                continue;
-            }
+        let failed = match with_recovery(builder, what, || command(&features), &traced) {
             Ok(output) => break output,
             Err(failed) => failed,
         };
@@ -80,7 +72,7 @@ pub(super) fn build<'a>(
         return Err(error);
     };
     hinted.iter().try_for_each(|lab| compile_error::forget(kit, &lab.id))?;
-    for package in untraced.iter().filter(|_| log.is_none()) {
+    for package in untraced.iter().filter(|_| builder.log.is_none()) {
         let text = fitted(&format!("warning: {}", why_untraced(package)), terminal::width());
         terminal::say(text.trim_end().replacen("warning:", &painted(DULL, "warning:"), 1));
     }

@@ -87,10 +87,10 @@ struct Drawn {
 /// Checks the history in `file` and returns the exit code. If `view` is `Some`, also writes a diagram, and opens it
 /// if the value is true. `first` is the initial value of each register.
 pub(crate) fn check(kit: &Kit, file: &Path, view: Option<bool>, first: Option<&str>) -> Result<u8, Error> {
-    let mut program = on_demand::build(kit, "labcheck", None, "the checker", "building the checker")?;
+    let mut program = on_demand::build(kit, "labcheck", "the checker")?;
     if has_transactions(kit, &program, file)? {
         validate_transactions(file, view.is_some(), first.is_some())?;
-        program = on_demand::build(kit, "labtxn", None, "the checker", "building the transaction checker")?;
+        program = on_demand::build(kit, "labtxn", "the transaction checker")?;
     }
     let progress = Progress::new("checking the history");
     let drawing = kit.target().join("lab/history.json");

@@ -29,7 +29,6 @@ A design that violates an invariant is a result, so the exit code is still 0.";
 
 /// Builds the experiments, and hands the command line over to them.
 pub(super) fn run(kit: &Kit, words: &[OsString]) -> Result<u8, Error> {
-    let program =
-        on_demand::build(kit, "labexperiment", None, "the experiments", "building the experiments")?;
+    let program = on_demand::build(kit, "labexperiment", "the experiments")?;
     os::exec(Command::new(program).args(words))
 }

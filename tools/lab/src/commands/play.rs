@@ -161,8 +161,7 @@ pub fn play(
         (_, Some(file)) => vec![format!("--scenario={file}")],
         (_, None) => vec![format!("--new={}", arguments.new_scenario())],
     };
-    let mut server =
-        Command::new(on_demand::build(kit, "labplay", None, "the web server", "building the web server")?);
+    let mut server = Command::new(on_demand::build(kit, "labplay", "the web server")?);
     server.args(run);
     server.args(arguments.port.map(|port| format!("--port={port}")));
     server.args(arguments.no_open.then_some("--no-open"));

@@ -44,7 +44,7 @@ pub(super) fn run(
     kit: &Kit,
     QuizArguments { stage, seed, port, no_open }: &QuizArguments,
 ) -> Result<u8, Error> {
-    let mut quiz = Command::new(on_demand::build(kit, "labquiz", None, "the quiz", "building the quiz")?);
+    let mut quiz = Command::new(on_demand::build(kit, "labquiz", "the quiz")?);
     quiz.args(seed.map(|seed| format!("--seed={seed}")));
     quiz.args(port.map(|port| format!("--port={port}")));
     quiz.args(no_open.then_some("--no-open"));

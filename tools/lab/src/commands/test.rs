@@ -157,24 +157,22 @@ pub(super) fn grade_and_save(
     let mut grades =
         runner::all_with_early_failures(tests, &first_pass, seeds, max_parallel, tell, on_early_failure)?;
     let before = if code.is_students() { at_start.reread(kit, code)? } else { at_start.clone() };
-    let tests_hash = &at_start.version.tests;
     let save = |grades: &Grades| {
         grades.keep_traces(kit)?;
         if code.is_students() {
-            saved_grades::store(kit, &saved_grades::of_run(&binaries, grades, tests_hash))?;
+            saved_grades::store(kit, &saved_grades::of_run(&binaries, grades))?;
         }
         Ok::<(), Error>(())
     };
     // A full report can take long, and be interrupted.
     save(&grades)?;
-    let chosen =
-        test_to_report(catalog, tests, &before, saved_grades::of_run(&binaries, &grades, tests_hash));
+    let chosen = test_to_report(catalog, tests, &before, saved_grades::of_run(&binaries, &grades));
     if let Format::Text(reports) = format
         && complete_reports(&mut grades, &binaries, chosen, reports, max_parallel)?
     {
         save(&grades)?;
     }
-    let work = after_run(catalog, tests, before, saved_grades::of_run(&binaries, &grades, tests_hash));
+    let work = after_run(catalog, tests, before, saved_grades::of_run(&binaries, &grades));
     if code.is_students() {
         remember(kit, &work)?;
     }

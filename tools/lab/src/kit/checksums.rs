@@ -3,16 +3,16 @@
 //! The file contains a hash of every file that affects grading, and of the student's files as shipped. It is written
 //! by `cargo lab release`. The staff kit has no checksums, because it is meant to be edited.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;
 
-use labgrading::{bytes_hash, file_hash, source_hash, sources_under};
+use labgrading::{bytes_hash, file_hash, sources_under};
 
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::os::disk;
-use crate::students::{is_students, labs, valid};
+use crate::students::{is_students, labs};
 
 /// The checksum file, in a student kit's folder.
 pub(crate) const LIST: &str = "kit-files.txt";
@@ -143,18 +143,6 @@ fn hashes(kit: &Kit) -> Result<BTreeMap<String, String>, Error> {
         }
     }
     Ok(hashes)
-}
-
-/// Hashes the kit's tests. The list stands for the simulator and the checkers, which only an update changes.
-pub(crate) fn tests_hash(kit: &Kit) -> Result<String, Error> {
-    let mut folders = BTreeSet::from(["tests".to_owned()]);
-    for stage in &valid().stages {
-        folders.insert(format!("{}/tests", stage.package));
-    }
-    folders.retain(|folder| kit.root().join(folder).is_dir());
-    let folders: Vec<&str> = folders.iter().map(String::as_str).collect();
-    let tests = source_hash(kit.root(), &folders).map_err(|error| Error::file("read", kit.root(), &error))?;
-    Ok(tests + &file_hash(&kit.root().join(LIST)).unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ pub(crate) mod checksums;
 pub(crate) mod choice;
 pub mod executables;
 pub mod identity;
+pub(crate) mod inputs;
 mod plan;
 pub mod prerequisites;
 pub mod pristine;
@@ -34,10 +35,14 @@ use crate::error::Error;
 use crate::lint::{self, MisnamedFiles};
 use crate::os::output::Output;
 use crate::os::sandbox::Sandbox;
+use crate::os::toolchain;
 use crate::students::{SourceFile, is_graded, up_to_lab};
 
 /// The book's first page, relative to the kit.
 pub(crate) const FIRST_PAGE: &str = "handouts/src/about.md";
+
+/// The option that every build passes to Cargo. A user's `build.profile` could otherwise turn off the overflow checks.
+pub const PROFILE: &str = "--profile=dev";
 
 /// The code to grade, and everything that depends on that choice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -297,16 +302,24 @@ impl Kit {
         text.unwrap_or_default().parse().unwrap_or_default()
     }
 
+    /// A cargo command in the kit's folder, with all of the user's settings.
+    pub(crate) fn plain_cargo(&self) -> Command {
+        let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+        cargo.current_dir(&self.root);
+        cargo
+    }
+
     /// A cargo command that runs on this copy.
     pub fn cargo(&self) -> Command {
-        let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-        cargo.current_dir(&self.root).env("CARGO_TARGET_DIR", &self.target);
+        let mut cargo = self.plain_cargo();
+        cargo.env("CARGO_TARGET_DIR", &self.target);
         // A user's settings could make copies of the kit share their artifacts, or colour the lines that are parsed.
         cargo.env("CARGO_BUILD_BUILD_DIR", &self.target).env("CARGO_TERM_COLOR", "never");
         // The simulator ends a thread by unwinding it.
         cargo.env("CARGO_PROFILE_DEV_PANIC", "unwind");
+        toolchain::keep_checks(&mut cargo, &self.root);
         if self.has_submissions {
-            crate::os::toolchain::use_plain_tools(&mut cargo, &self.root);
+            toolchain::use_plain_tools(&mut cargo, &self.root);
         }
         cargo.args(self.cargo_config.iter().flat_map(|setting| ["--config", setting]));
         cargo

@@ -5,7 +5,7 @@
 use std::fs;
 use std::io::{self, ErrorKind, Read, Write};
 use std::path::Path;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use laboutput::rename;
 use laboutput::write_atomically;
@@ -52,13 +52,6 @@ pub fn write_first(file: &Path, content: impl AsRef<[u8]>) -> Result<(), Error> 
         linked.or_else(|error| if error.kind() == ErrorKind::AlreadyExists { Ok(()) } else { Err(error) })
     })
     .map_err(|error| Error::file("write", file, &error))
-}
-
-/// Sets a file's modification time to now.
-pub(crate) fn touch(file: &Path) -> Result<(), Error> {
-    let touched =
-        fs::File::options().append(true).open(file).and_then(|file| file.set_modified(SystemTime::now()));
-    touched.map_err(|error| Error::file("touch", file, &error))
 }
 
 /// The free space that a build may need.

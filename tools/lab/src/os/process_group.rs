@@ -54,6 +54,10 @@ impl Group {
         let id = cargo.id();
         limit(id, limits_memory);
         BUILDING.lock().unwrap_or_else(PoisonError::into_inner).push(id);
+        if interrupt::requested() {
+            // This build may have started while the others were being terminated.
+            end();
+        }
         let (over, is_over) = mpsc::channel::<()>();
         // Without this thread, a stuck build waits for Ctrl-C.
         let _ = thread::Builder::new().spawn(move || {

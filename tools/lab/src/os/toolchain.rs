@@ -1,4 +1,4 @@
-//! Builds submissions without the user's compiler flags, wrappers and linkers.
+//! Keeps a user's settings from changing a verdict. Submissions are also built without their flags, wrappers and linkers.
 //!
 //! With `-D warnings`, an unused import would cost all points. In the sandbox, sccache cannot reach its cache, and mold exceeds the memory limit or is not visible at all. The
 //! variables are those of <https://doc.rust-lang.org/cargo/reference/config.html>, where they override every file.
@@ -10,13 +10,8 @@ use std::{env, fs};
 /// The default linker, without a wrapper that the `PATH` may put before it.
 const LINKER: &str = "/usr/bin/cc";
 
-/// Overrides the settings of a `cargo` that runs in `root`.
-pub(crate) fn use_plain_tools(cargo: &mut Command, root: &Path) {
-    cargo.env("RUSTC_WRAPPER", "").env("RUSTC_WORKSPACE_WRAPPER", "");
-    // The simulator cannot be linked statically, which is the default with musl.
-    let flags = if cfg!(target_env = "musl") { "-Ctarget-feature=-crt-static" } else { "" };
-    cargo.env("CARGO_ENCODED_RUSTFLAGS", flags).env("CARGO_BUILD_WARNINGS", "warn");
-    // A user's profile overrides the kit's, and without these checks, a bug could pass.
+/// Keeps the checks of the kit's profile on. A user's profile overrides the kit's, and without them, a bug could pass.
+pub(crate) fn keep_checks(cargo: &mut Command, root: &Path) {
     let manifest = fs::read_to_string(root.join("Cargo.toml")).unwrap_or_default();
     for (key, variable) in [
         ("overflow-checks", "CARGO_PROFILE_DEV_OVERFLOW_CHECKS"),
@@ -26,6 +21,14 @@ pub(crate) fn use_plain_tools(cargo: &mut Command, root: &Path) {
             cargo.env(variable, "true");
         }
     }
+}
+
+/// Overrides the tools of a `cargo` that runs in `root`.
+pub(crate) fn use_plain_tools(cargo: &mut Command, root: &Path) {
+    cargo.env("RUSTC_WRAPPER", "").env("RUSTC_WORKSPACE_WRAPPER", "");
+    // The simulator cannot be linked statically, which is the default with musl.
+    let flags = if cfg!(target_env = "musl") { "-Ctarget-feature=-crt-static" } else { "" };
+    cargo.env("CARGO_ENCODED_RUSTFLAGS", flags).env("CARGO_BUILD_WARNINGS", "warn");
     // Naming a linker makes Cargo compile everything again, so that is done only if it can matter.
     if cfg!(target_os = "linux")
         && Path::new(LINKER).is_file()

@@ -31,6 +31,8 @@ pub struct Binaries {
     pub(crate) is_submission: bool,
     /// For each lab, the hash of the files that its binaries must have been built from.
     pub(crate) sources: BTreeMap<String, String>,
+    /// The hash of the rest that they were built from: the tests, the simulator and the manifests.
+    pub(crate) tests: String,
     /// The copy of the kit that contains their source.
     pub(crate) root: PathBuf,
     /// The sandbox that they run in, if any.

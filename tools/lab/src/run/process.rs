@@ -367,30 +367,6 @@ fn read_records(
     Received { run, has_started, verdict, errors }
 }
 
-/// Gets the source hash of a binary by running a test on an empty range of seeds.
-pub(crate) fn source_of(test: &Test, binaries: &Binaries) -> Result<String, Error> {
-    let is_settled = |result: &Result<String, Error>| !matches!(result, Err(Error::Machine(_)));
-    early_exit::run_or_repeat_alone(|_| ask_for_source(test, binaries), is_settled)
-}
-
-fn ask_for_source(test: &Test, binaries: &Binaries) -> Result<String, Error> {
-    let (mut child, received) = start(test, binaries, &order(SeedRange { first: 1, last: 0 }, ""))?;
-    let deadline = Instant::now() + START;
-    let mut errors = String::new();
-    let source = loop {
-        match received.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
-            Ok(ProcessOutput::Record(Record::Finished { source, .. })) => break Some(source),
-            Ok(ProcessOutput::Errors(text)) => errors = text,
-            Ok(_) if Instant::now() < deadline => {}
-            _ => break None,
-        }
-    };
-    // Windows has no process groups. The process may already have exited.
-    let _ = child.kill();
-    let status = end(child)?;
-    source.ok_or_else(|| did_not_start(test, status, &errors))
-}
-
 /// Starts a test process, listens to it, and sends it the run request.
 fn start(
     test: &Test,
@@ -486,12 +462,13 @@ mod tests {
             is_staffs: false,
             is_submission: false,
             sources: BTreeMap::new(),
+            tests: String::new(),
             root: folder.path().into(),
             sandbox: None,
             replay_suffix: String::new(),
             variables: Vec::new(),
         };
-        let error = source_of(test, &binaries).unwrap_err().to_string();
+        let error = start(test, &binaries, &order(SeedRange::only(1), "")).err().unwrap().to_string();
         assert!(error.contains("has been rebuilt or deleted"), "{error}");
     }
 }

@@ -14,7 +14,6 @@ use crate::error::Error;
 use crate::exit::{FAILED, PASSED};
 use crate::kit::answers::Answers;
 use crate::kit::applied::{self, hashes, read_lab};
-use crate::kit::checksums::tests_hash;
 use crate::kit::choice::Choice;
 use crate::kit::prerequisites::builds_on;
 use crate::kit::todos::was_shipped_complete;
@@ -134,7 +133,7 @@ impl Apply<'_> {
                 ));
                 return Ok(false);
             }
-            saved_grades::store(self.kit, &saved_grades::of_run(&binaries, &grades, &tests_hash(self.kit)?))?;
+            saved_grades::store(self.kit, &saved_grades::of_run(&binaries, &grades))?;
         }
         tell("It passes, so it stays as it is.");
         Ok(true)

@@ -12,13 +12,10 @@ use std::process::Command;
 use clap::Args;
 
 use self::ports::ReservedPorts;
-use crate::build::on_demand;
+use crate::build::{node, on_demand};
 use crate::error::Error;
 use crate::kit::{Code, Kit, busy, todos};
 use crate::os;
-
-/// The package that contains the binary.
-const PACKAGE: &str = "labnode";
 
 /// The lab whose service the cluster runs.
 const LAB: &str = "3";
@@ -101,7 +98,7 @@ pub fn build(kit: &Kit, code: Code) -> Result<PathBuf, Error> {
              run `cargo lab` to see the next step"
         )));
     }
-    compile(kit, code)
+    node::build(kit, code)
 }
 
 fn require_unix() -> Result<(), Error> {
@@ -111,11 +108,6 @@ fn require_unix() -> Result<(), Error> {
         ));
     }
     Ok(())
-}
-
-fn compile(kit: &Kit, code: Code) -> Result<PathBuf, Error> {
-    let progress = "building a real cluster; the first build takes a minute or two";
-    on_demand::build(kit, PACKAGE, code.feature, "the cluster", progress)
 }
 
 /// Replaces this process with `program`, so that signals reach it directly. Returns only on failure.
@@ -146,9 +138,9 @@ pub fn run(kit: &Kit, code: Code, command: &str, arguments: &ClusterArguments) -
     // A control command goes to the running servers, so the current state of the student's files is irrelevant.
     if is_control_command {
         require_unix()?;
-        let program = match on_demand::last_build(kit, PACKAGE) {
+        let program = match on_demand::last_build(kit, node::PROGRAM) {
             Some(program) => program,
-            None => compile(kit, code)?,
+            None => node::build(kit, code)?,
         };
         return Err(become_program(kit, &program, command, arguments));
     }

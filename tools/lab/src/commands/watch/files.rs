@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use labgrading::file_hash;
 
 use super::stamps::{Stamps, manifests};
+use crate::kit::inputs::Inputs;
 use crate::kit::{Code, Kit};
 use crate::students;
 
@@ -17,26 +18,44 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The time until the poll that confirms a change.
 const SETTLE_TIME: Duration = Duration::from_millis(50);
 
-/// The content of the labs' files at one time.
+/// The time between two readings of the kit's other files. They are many, and rarely change.
+const KIT_INTERVAL: Duration = Duration::from_secs(4);
+
+/// The content of the kit's files at one time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Snapshot {
     /// The hashes of the labs' source folders and manifests. A change to a manifest can end a compile error, or cause one.
     source: Option<String>,
+    /// The hash of all else that decides a grade.
+    tests: String,
     /// The hash of each graded file, by path. A hash is `None` if the files cannot be read.
     graded: BTreeMap<String, Option<String>>,
 }
 
 impl Snapshot {
-    pub(super) fn take(kit: &Kit) -> Snapshot {
-        let paths = students::modules().flat_map(|module| kit.paths_of(&[module].into()).unwrap_or_default());
-        let graded = paths.map(|path| (path.clone(), file_hash(&kit.root().join(path)).ok())).collect();
-        Snapshot { source: source(kit), graded }
+    fn take(kit: &Kit) -> Snapshot {
+        Snapshot { source: source(kit), tests: Inputs::read(kit).tests_hash(), graded: graded(kit) }
+    }
+
+    /// True if the kit still has exactly these files.
+    pub(super) fn is_current(&self, kit: &Kit) -> bool {
+        *self == Snapshot::take(kit)
     }
 
     /// True if the graded files are the same in both snapshots.
     pub(super) fn has_same_code(&self, other: &Snapshot) -> bool {
         self.graded == other.graded
     }
+
+    /// True if the kit still has these graded files.
+    pub(super) fn has_current_code(&self, kit: &Kit) -> bool {
+        self.graded == graded(kit)
+    }
+}
+
+fn graded(kit: &Kit) -> BTreeMap<String, Option<String>> {
+    let paths = students::modules().flat_map(|module| kit.paths_of(&[module].into()).unwrap_or_default());
+    paths.map(|path| (path.clone(), file_hash(&kit.root().join(path)).ok())).collect()
 }
 
 fn source(kit: &Kit) -> Option<String> {
@@ -58,6 +77,7 @@ pub(super) struct Poller<'a> {
     /// True if the files changed while the caller was reading them.
     is_torn: bool,
     next_poll: Instant,
+    next_reading_of_kit: Instant,
 }
 
 impl<'a> Poller<'a> {
@@ -69,6 +89,7 @@ impl<'a> Poller<'a> {
             unconfirmed: None,
             is_torn: false,
             next_poll: Instant::now() + POLL_INTERVAL,
+            next_reading_of_kit: Instant::now() + KIT_INTERVAL,
         }
     }
 
@@ -89,15 +110,17 @@ impl<'a> Poller<'a> {
 
     /// Returns true if the files have changed.
     pub(super) fn poll(&mut self) -> bool {
-        let needs_reading = self.stamps.may_have_changed(Instant::now()) || self.unconfirmed.is_some();
+        let needs_reading = self.stamps.may_have_changed(Instant::now());
         let earlier = self.unconfirmed.take();
         let mut has_changed = false;
-        if self.is_torn || (needs_reading && source(self.kit) != self.current.source) {
+        let is_due = earlier.is_some() || Instant::now() >= self.next_reading_of_kit;
+        if self.is_torn || is_due || (needs_reading && source(self.kit) != self.current.source) {
             let latest = Snapshot::take(self.kit);
+            self.next_reading_of_kit = Instant::now() + KIT_INTERVAL;
             has_changed = earlier.as_ref() == Some(&latest);
             if has_changed {
                 self.current = latest;
-            } else {
+            } else if self.is_torn || latest != self.current {
                 self.unconfirmed = Some(latest);
             }
         }
@@ -146,6 +169,16 @@ mod tests {
         let (_folder, kit) = small_kit();
         let mut poller = Poller::new(&kit);
         write(&kit, "labraft/Cargo.toml", "log");
+        assert_eq!([(); 3].map(|()| poller.poll()), [false, true, false]);
+    }
+
+    #[test]
+    fn an_edit_to_a_test_is_a_change_once_the_kit_is_read() {
+        let (_folder, kit) = small_kit();
+        write(&kit, "Cargo.toml", "members = ['tests/harness']");
+        let mut poller = Poller::new(&kit);
+        write(&kit, "tests/raft_2a/rules.rs", "edited");
+        poller.next_reading_of_kit = Instant::now();
         assert_eq!([(); 3].map(|()| poller.poll()), [false, true, false]);
     }
 

@@ -23,8 +23,6 @@ pub(super) struct Round<'a> {
     tests: Vec<&'a Test>,
     /// The seeds of each test, by its ID.
     seeds: BTreeMap<&'a str, Vec<SeedRange>>,
-    /// The hash of the kit's tests.
-    tests_hash: String,
     /// True if failures get their full reports, however long that takes.
     is_in_full: bool,
     /// The student's modules that the tests are built from.
@@ -44,16 +42,7 @@ impl<'a> Round<'a> {
     ) -> Round<'a> {
         let modules = tests.iter().flat_map(|test| Code::STUDENT.students_modules(test.lab())).collect();
         let seeds = tests.iter().map(|test| (test.id.as_str(), work.saved.seeds(test))).collect();
-        Round {
-            catalog,
-            kit,
-            tests,
-            seeds,
-            tests_hash: work.version.tests.clone(),
-            is_in_full,
-            modules,
-            files,
-        }
+        Round { catalog, kit, tests, seeds, is_in_full, modules, files }
     }
 
     /// Publishes the warnings, and then the compiler's errors or the grades. A cancelled round just stops.
@@ -62,7 +51,7 @@ impl<'a> Round<'a> {
         match self.grade(&mut errors, publish) {
             Ok(()) | Err(Error::Interrupted(_)) => {}
             // The error may be due to a file that was saved during the build.
-            Err(_) if Snapshot::take(self.kit) != self.files => {}
+            Err(_) if !self.files.is_current(self.kit) => {}
             Err(error @ (Error::Machine(_) | Error::CompilerEnded { is_certain: false, .. })) => {
                 publish(Update::Failed(format!(
                     "{error}\nTo try again, save a file, or restart this command.\n{errors}"
@@ -140,14 +129,14 @@ impl<'a> Round<'a> {
     /// Saves grades and their traces for the other commands.
     fn store(&self, binaries: &Binaries, grades: &Grades) -> Result<Update, Error> {
         // The poller may not have seen the latest save yet.
-        if !self.files.has_same_code(&Snapshot::take(self.kit)) {
+        if !self.files.has_current_code(self.kit) {
             return Err(Error::Interrupted("the code has changed".into()));
         }
         grades.keep_traces(self.kit)?;
-        saved_grades::store(self.kit, &saved_grades::of_run(binaries, grades, &self.tests_hash))?;
+        saved_grades::store(self.kit, &saved_grades::of_run(binaries, grades))?;
         let result = |grade: &Grade| TestResult {
             id: grade.test.id.clone(),
-            grade: SavedGrade::of(grade, binaries.source(&grade.test), &self.tests_hash),
+            grade: SavedGrade::of(grade, binaries.source(&grade.test), &binaries.tests),
             report: grade.report().filter(|_| is_reportable(grade)),
         };
         Ok(Update::Graded(grades.0.iter().map(result).collect()))

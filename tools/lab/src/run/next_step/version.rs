@@ -9,8 +9,9 @@ use labgrading::{Catalog, Lab, Stage};
 
 use crate::error::Error;
 use crate::kit::applied::{self, hashes};
+use crate::kit::inputs::Inputs;
 use crate::kit::todos::{self, Todo, was_shipped_complete};
-use crate::kit::{Code, Kit, answers, checksums, pristine};
+use crate::kit::{Code, Kit, answers, pristine};
 use crate::os::archive::Files;
 use crate::run::saved_grades::SavedGrade;
 use crate::students::SourceFile;
@@ -69,7 +70,7 @@ impl Version {
         let mut version = Version {
             todos: todos::remaining(kit)?,
             answers: answers::stages(kit),
-            tests: checksums::tests_hash(kit)?,
+            tests: Inputs::read(kit).tests_hash(),
             git: Git::read(catalog, kit),
             ..Version::default()
         };

@@ -132,14 +132,12 @@ pub(crate) fn read(kit: &Kit) -> Result<SavedGrades, Error> {
     Ok(saved)
 }
 
-/// Grades in the form in which they are saved. `tests` is the hash of the kit's tests. Labs that were not built have none.
-pub(crate) fn of_run<'a>(
-    binaries: &Binaries,
-    grades: &'a Grades,
-    tests: &str,
-) -> Vec<(&'a Test, SavedGrade)> {
+/// Grades in the form in which they are saved, under the hashes of what was built. Labs that were not built have none.
+pub(crate) fn of_run<'a>(binaries: &Binaries, grades: &'a Grades) -> Vec<(&'a Test, SavedGrade)> {
     let built = grades.0.iter().filter(|grade| !binaries.unbuilt.contains_key(grade.test.lab()));
-    built.map(|grade| (&grade.test, SavedGrade::of(grade, binaries.source(&grade.test), tests))).collect()
+    built
+        .map(|grade| (&grade.test, SavedGrade::of(grade, binaries.source(&grade.test), &binaries.tests)))
+        .collect()
 }
 
 /// Adds to the saved grades. A test whose failures are gone loses its saved trace.
