@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use laboutput::Access;
 
 use crate::error::Error;
+use crate::os::disk;
 use crate::students::is_students;
 use crate::terminal::progress::Progress;
 
@@ -29,8 +30,14 @@ pub(crate) const BACKUPS: &str = ".raftlab/backups";
 
 /// Hides `.raftlab` from Git, even if the kit's own `.gitignore` has been edited. It is outside the backups, so copying
 /// one back cannot replace that file.
-pub(super) const IGNORE: &str = ".raftlab/.gitignore";
-pub(super) const IGNORE_ALL: &[u8] = b"*\n";
+const IGNORE: &str = ".raftlab/.gitignore";
+const IGNORE_ALL: &[u8] = b"*\n";
+
+/// Writes one of the learner's records in `.raftlab`. `path` is relative to the kit at `root`.
+pub(crate) fn write_record(root: &Path, path: &str, content: &[u8]) -> Result<(), Error> {
+    disk::write_first(&root.join(IGNORE), IGNORE_ALL)?;
+    disk::write(&root.join(path), content)
+}
 
 /// Applies `changes` to the kit at `root`, and in the same transaction copies the `edited` files into a new folder.
 /// Returns that folder, unless there were no such files. `access` applies to the kit's files that did not exist.

@@ -52,8 +52,7 @@ impl Choice {
         if Choice::read(kit)? == *self {
             return Ok(());
         }
-        disk::write_first(&kit.root().join(backups::IGNORE), backups::IGNORE_ALL)?;
-        disk::write(&kit.root().join(FILE), serde_json::to_vec(self).expect("it consists of strings"))
+        backups::write_record(kit.root(), FILE, &serde_json::to_vec(self).expect("it consists of strings"))
     }
 }
 

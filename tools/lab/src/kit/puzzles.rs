@@ -39,8 +39,11 @@ impl Solved {
     pub fn add(kit: &Kit, stage: &str, rule: &str) -> Result<usize, Error> {
         let mut solved = Solved::read(kit)?;
         solved.broken_rules.entry(stage.into()).or_default().insert(rule.into());
-        disk::write_first(&kit.root().join(backups::IGNORE), backups::IGNORE_ALL)?;
-        disk::write(&kit.root().join(FILE), serde_json::to_vec(&solved).expect("it consists of strings"))?;
+        backups::write_record(
+            kit.root(),
+            FILE,
+            &serde_json::to_vec(&solved).expect("it consists of strings"),
+        )?;
         Ok(solved.broken_rules[stage].len())
     }
 

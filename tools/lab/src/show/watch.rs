@@ -53,6 +53,7 @@ pub(crate) struct WatchScreen<'a> {
 pub(crate) struct LongRun {
     /// Its stages, or its test.
     pub(crate) subject: String,
+    /// The seeds of the test that has passed the fewest, as `--seeds` counts them.
     pub(crate) passed: u64,
     /// The number of seeds that confirm a fix, if that is its purpose.
     pub(crate) needed: Option<u64>,
@@ -62,8 +63,10 @@ impl LongRun {
     pub(crate) fn line(&self, is_running: bool) -> String {
         let LongRun { subject, passed, needed } = self;
         let state = if is_running { "Trying more seeds of" } else { "Stopped trying seeds of" };
-        let needed = needed.map(|needed| format!(" of {needed}")).unwrap_or_default();
-        format!("{state} {subject}: {passed}{needed} have passed.")
+        match needed {
+            Some(needed) => format!("{state} {subject}: {passed} of {needed} have passed."),
+            None => format!("{state} {subject}: each test has passed at least {passed}."),
+        }
     }
 }
 

@@ -79,10 +79,6 @@ impl<'a> Round<'a> {
             if grade.has_failed_median() {
                 grade.run.outcome = Outcome::Passed;
             }
-            // The long run has no length of its own. A failure that took N seeds to find most likely shows again in 3N.
-            if let Some(seed) = grade.seed_to_replay() {
-                grade.seeds = vec![SeedRange { first: 1, last: seed.saturating_mul(3) }];
-            }
             let has_failed = grade.class().is_some();
             publish(self.store(&binaries, &grades)?);
             if has_failed {

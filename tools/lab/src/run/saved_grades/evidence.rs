@@ -31,9 +31,6 @@ pub(crate) struct SavedFailure {
     pub(crate) seed: Option<u64>,
     /// If a median has failed, the seeds that it was taken over.
     pub(crate) sample: Option<SeedRange>,
-    /// The number of seeds in the longest run that has found it; see [`Unconfirmed`](crate::run::status::Unconfirmed).
-    #[serde(default)]
-    pub(crate) seeds_asked: u64,
     /// The ID of the violated rule. Missing for a course's own rule.
     pub(crate) rule: Option<String>,
     /// What hints can say about it.
@@ -69,11 +66,9 @@ impl SavedGrade {
     }
 
     /// Adds newer evidence about the same code. Only a run of the same seeds removes a failure.
-    pub(super) fn merge(&mut self, mut newer: SavedGrade) {
+    pub(super) fn merge(&mut self, newer: SavedGrade) {
         for old in std::mem::take(&mut self.failures) {
-            let is_alike = |new: &&mut SavedFailure| new.seed == old.seed && new.sample == old.sample;
-            if let Some(new) = newer.failures.iter_mut().find(is_alike) {
-                new.seeds_asked = new.seeds_asked.max(old.seeds_asked);
+            if newer.failures.iter().any(|new| new.seed == old.seed && new.sample == old.sample) {
                 continue;
             }
             let is_refuted = match (old.sample, old.seed) {
@@ -144,7 +139,6 @@ impl SavedFailure {
             evidence: Some(failure.evidence),
             seed: grade.seed_to_replay(),
             sample: grade.seeds.last().copied().filter(|_| grade.has_failed_median()),
-            seeds_asked: grade.last_seeds().map_or(0, |seeds| seeds.count()),
             rule: report.and_then(|report| report.rule.clone()),
             leads: report.map(|report| report.leads.clone()).unwrap_or_default(),
             is_skipped: grade.run.is_skipped,

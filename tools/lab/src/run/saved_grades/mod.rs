@@ -1,7 +1,8 @@
-//! The grades that are saved between commands, in cargo's target folder.
+//! The grades that are saved between commands.
 //!
-//! They record only what was seen: on each version of the code (`evidence.rs`), and which seeds have ever failed
-//! (`kept_seeds.rs`). [`SavedGrades::status`] derives what every screen says about a test.
+//! They record only what was seen: on each version of the code (`evidence.rs`, in cargo's target folder), and which
+//! seeds have ever failed (`kept_seeds.rs`, in `.raftlab`).
+//! [`SavedGrades::status`] derives what every screen says about a test.
 
 mod evidence;
 mod kept_seeds;
@@ -30,6 +31,7 @@ use crate::run::status::{Status, Unconfirmed};
 use crate::run::traces;
 use crate::students;
 use crate::terminal::file_lock::wait_for_lock;
+use crate::terminal::say;
 
 const GRADES: &str = "status.json";
 
@@ -42,7 +44,8 @@ pub(crate) struct SavedGrades {
     /// By test ID, with the version that ran last at the end. Earlier ones are kept only for their rare failures,
     /// which a checkout brings back.
     grades: BTreeMap<String, Vec<SavedGrade>>,
-    /// By test ID.
+    /// By test ID. They have their own file, but c72fb099 stored them here.
+    #[serde(skip_serializing)]
     kept: BTreeMap<String, KeptSeeds>,
     /// The grades of releases up to 4a79b50d, until [`read`] has converted them.
     #[serde(rename = "tests", skip_serializing)]
@@ -118,16 +121,28 @@ pub(crate) fn read(kit: &Kit) -> Result<SavedGrades, Error> {
         }
         saved.grades.insert(id, vec![grade]);
     }
-    // Releases up to c09d42f7 stored only the versions.
+    let released = std::mem::replace(&mut saved.kept, kept_seeds::read(kit)?);
+    let stored = saved.kept.len();
+    for (id, old) in released.into_iter().filter(|(_, old)| !old.seeds.is_empty()) {
+        saved.kept.entry(id).or_insert(old.converted());
+    }
+    // Releases up to c09d42f7 stored only the versions. So does a read-only kit.
     for test in &students::valid().tests {
         if let Some(versions) = saved.grades.get(&test.id)
             && !saved.kept.contains_key(&test.id)
         {
-            let kept = saved.kept.entry(test.id.clone()).or_default();
+            let mut kept = KeptSeeds::default();
             for grade in versions {
                 kept.update(test, grade);
             }
+            if !kept.seeds.is_empty() {
+                saved.kept.insert(test.id.clone(), kept);
+            }
         }
+    }
+    if saved.kept.len() > stored {
+        // The next command may be `cargo clean`. A failure is reported when grades are stored.
+        let _ = kept_seeds::write(kit, &saved.kept);
     }
     Ok(saved)
 }
@@ -154,6 +169,10 @@ pub(crate) fn store(kit: &Kit, grades: &[(&Test, SavedGrade)]) -> Result<(), Err
         if saved.grades[&test.id].last().is_some_and(|latest| latest.failures.is_empty()) {
             traces::forget(kit, test)?;
         }
+    }
+    // A kit may be read-only, and its grades still count.
+    if let Err(error) = kept_seeds::write(kit, &saved.kept) {
+        say(format_args!("warning: the failing seeds are kept only until `cargo clean`: {error}"));
     }
     write_note(kit, GRADES, &saved)
 }

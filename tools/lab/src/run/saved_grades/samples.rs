@@ -20,7 +20,6 @@ impl SavedFailure {
             evidence: None,
             seed: Some(3),
             sample: None,
-            seeds_asked: 20,
             rule: None,
             leads: Leads::default(),
             is_skipped: false,

@@ -6,7 +6,7 @@ use super::*;
 use crate::run::status::Changes;
 use crate::students::sample_catalog;
 
-const UNCONFIRMED: Option<Unconfirmed> = Some(Unconfirmed { seed: 922, long_run: 3000 });
+const UNCONFIRMED: Option<Unconfirmed> = Some(Unconfirmed { seed: 922, long_run: 2766 });
 
 struct Runs {
     test: Test,
@@ -42,17 +42,20 @@ impl Runs {
     }
 }
 
-fn failure(source: &str, seed: u64, seeds_asked: u64) -> SavedGrade {
-    SavedGrade::failing(
-        source,
-        SavedFailure { seed: Some(seed), seeds_asked, ..SavedFailure::saying(Class::Safety, "") },
-    )
+/// A run of this seed alone, which fails.
+fn failure(source: &str, seed: u64) -> SavedGrade {
+    SavedGrade::failing(source, SavedFailure { seed: Some(seed), ..SavedFailure::saying(Class::Safety, "") })
+}
+
+/// A run from seed 1, which first fails on this seed.
+fn found(source: &str, seed: u64) -> SavedGrade {
+    SavedGrade { passed: vec![SeedRange { first: 1, last: seed - 1 }], ..failure(source, seed) }
 }
 
 #[test]
 fn only_a_run_of_its_own_seed_removes_a_failure() {
     let mut runs = Runs::new();
-    runs.add(failure("a", 922, 3000));
+    runs.add(found("a", 922));
     for last in [1, 20, 921] {
         assert!(!runs.add(SavedGrade::passing("a", 1, last)));
         assert_eq!(runs.failed_seed("a"), Some(922));
@@ -62,21 +65,21 @@ fn only_a_run_of_its_own_seed_removes_a_failure() {
 }
 
 #[test]
-fn a_fix_is_unconfirmed_until_one_version_has_passed_as_many_seeds_and_the_seed_stays() {
+fn a_fix_is_unconfirmed_until_one_version_has_passed_three_times_its_seed_and_the_seed_stays() {
     let mut runs = Runs::new();
-    runs.add(failure("a", 922, 3000));
-    runs.add(failure("b", 922, 1));
-    runs.add(failure("c", 4, 20));
+    runs.add(found("a", 922));
+    runs.add(failure("b", 922));
+    runs.add(failure("c", 4));
     for edit in ["d", "e", "f"] {
         assert!(!runs.add(SavedGrade::passing(edit, 1, 20)));
         assert_eq!(runs.status(edit), Status::PartlyRun);
         assert!(!runs.add(SavedGrade::passing(edit, 922, 922)));
         assert!(!runs.add(SavedGrade::passing(edit, 21, 1500)));
-        assert!(!runs.add(SavedGrade::passing(edit, 1000, 2999)));
-        assert_eq!(runs.status(edit), Status::Passed { seeds: 2999, unconfirmed: UNCONFIRMED });
+        assert!(!runs.add(SavedGrade::passing(edit, 1000, 2765)));
+        assert_eq!(runs.status(edit), Status::Passed { seeds: 2765, unconfirmed: UNCONFIRMED });
     }
-    assert_eq!(runs.saved.grade(&runs.test, |_| true).unwrap().next_seed(), 3000);
-    assert!(runs.add(SavedGrade::passing("f", 3000, 3000)));
+    assert_eq!(runs.saved.grade(&runs.test, |_| true).unwrap().next_seed(), 2766);
+    assert!(runs.add(SavedGrade::passing("f", 2766, 2766)));
 
     runs.add(SavedGrade::passing("g", 1, 20));
     runs.add(SavedGrade::passing("g", 922, 922));
@@ -89,7 +92,7 @@ fn a_fix_is_unconfirmed_until_one_version_has_passed_as_many_seeds_and_the_seed_
 fn a_test_keeps_its_newest_seeds_but_none_that_reached_a_todo() {
     let mut runs = Runs::new();
     for seed in 101..=108 {
-        runs.add(failure(&seed.to_string(), seed, 1));
+        runs.add(failure(&seed.to_string(), seed));
     }
     let todo = SavedFailure { seed: Some(500), ..SavedFailure::saying(Class::NotStarted, "") };
     runs.add(SavedGrade::failing("skeleton", todo));
@@ -119,8 +122,8 @@ fn single_seeds_neither_earn_points_nor_refute_a_median() {
 fn a_test_keeps_a_bounded_number_of_versions() {
     let mut runs = Runs::new();
     for edit in 0..200 {
-        runs.add(failure(&format!("rare {edit}"), 922, 21));
-        runs.add(failure(&format!("common {edit}"), 1, 21));
+        runs.add(failure(&format!("rare {edit}"), 922));
+        runs.add(failure(&format!("common {edit}"), 1));
     }
     assert_eq!(runs.saved.grades[&runs.test.id].len(), VERSIONS_MAX);
 }
@@ -171,8 +174,38 @@ fn a_rare_failure_that_c09d42f7_had_closed_is_unconfirmed() {
     for _ in ["as released", "after a save"] {
         let saved = read(&kit).unwrap();
         let Unconfirmed { seed, long_run } = saved.unconfirmed(test).unwrap();
-        assert_eq!((saved.seeds(test)[1], long_run), (SeedRange::only(seed), 3000));
+        assert_eq!((saved.seeds(test)[1], long_run), (SeedRange::only(seed), 3 * seed));
         assert_eq!(saved.status(test, |_| true), Some(Status::PartlyRun));
         store(&kit, &[]).unwrap();
+    }
+}
+
+#[test]
+fn a_long_run_in_several_turns_counts_as_one() {
+    let mut runs = Runs::new();
+    runs.add(SavedGrade::passing("a", 1, 20));
+    runs.add(SavedGrade::passing("a", 21, 921));
+    runs.add(failure("a", 922));
+    assert_eq!(runs.saved.unconfirmed(&runs.test), UNCONFIRMED);
+}
+
+#[test]
+fn failed_seeds_survive_cargo_clean_and_so_do_those_of_c72fb099() {
+    let catalog = sample_catalog();
+    let test = catalog.test("2a::vote_table").unwrap();
+    for is_released in [false, true] {
+        let folder = tempfile::tempdir().unwrap();
+        let kit = Kit::at(folder.path().into(), folder.path().join("target"));
+        if is_released {
+            let released = include_bytes!("../../../../../staff/released/status-c72fb099.json");
+            disk::write(&notes::path(kit.target(), GRADES), released).unwrap();
+            read(&kit).unwrap();
+        } else {
+            store(&kit, &[(test, found("a", 922))]).unwrap();
+        }
+        fs::remove_dir_all(kit.target()).unwrap();
+        let saved = read(&kit).unwrap();
+        assert_eq!(saved.seeds(test), [test.default_seeds(), SeedRange::only(922)]);
+        assert_eq!(saved.unconfirmed(test), UNCONFIRMED);
     }
 }

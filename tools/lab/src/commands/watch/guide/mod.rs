@@ -130,8 +130,8 @@ impl<'a> Guide<'a> {
                     if !self.work.add(test, grade) {
                         continue;
                     }
-                    // Only a long run fails the same files later. Its report goes before a stage that is not begun.
-                    let is_idle = self.work.place().is_some_and(|place| !self.work.is_begun(place.stage));
+                    // Only a long run fails the same files later. Its report goes before a stage that is not under way.
+                    let is_idle = self.work.place().is_some_and(|place| !self.is_under_way(place.stage));
                     if had_passed && report.is_some() && is_idle {
                         self.work.chosen = self.work.chosen.with_test(test);
                     }

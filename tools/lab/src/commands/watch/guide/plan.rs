@@ -74,10 +74,10 @@ impl<'a> Guide<'a> {
         goals
     }
 
-    /// The stage that the learner has finished last, unless they have begun the next. If this session has not seen that,
+    /// The stage that the learner has finished last, unless the next is under way. If this session has not seen that,
     /// all finished stages on which no other builds.
     fn just_finished(&self) -> Vec<&'a Stage> {
-        if self.work.place().is_some_and(|place| self.work.is_begun(place.stage)) {
+        if self.work.place().is_some_and(|place| self.is_under_way(place.stage)) {
             return Vec::new();
         }
         let mut done: Vec<&Stage> = self.catalog.stages.iter().collect();
@@ -87,6 +87,14 @@ impl<'a> Guide<'a> {
         }
         let is_last = |stage: &&Stage| !done.iter().any(|later| builds_on(&later.id, &stage.id));
         done.iter().copied().filter(is_last).collect()
+    }
+
+    /// True if a stage is begun, and its first checkpoint passes. A learner with a design of their own has no `todo!` left to
+    /// show that they have not begun.
+    pub(super) fn is_under_way(&self, stage: &Stage) -> bool {
+        let checkpoints = self.catalog.tests_of(&stage.id).filter(|test| test.is_checkpoint);
+        let first = checkpoints.min_by_key(|test| test.due_task().unwrap_or(u32::MAX));
+        self.work.is_begun(stage) && first.is_none_or(|test| self.work.current.has_passed(&test.id))
     }
 
     fn checkpoints(&self, stage: &'a Stage) -> Vec<&'a Test> {

@@ -4,6 +4,7 @@ use labgrading::{Stage, Test};
 use labtrace::report::Report;
 
 use super::Guide;
+use crate::commands::watch::long_run::Goal;
 use crate::kit::prerequisites::builds_on;
 use crate::run::next_step::{Git, Place, Position, failure, is_general, is_task_started};
 use crate::run::saved_grades::SavedGrade;
@@ -66,15 +67,19 @@ impl<'a> Guide<'a> {
     fn long_run_progress(&self) -> Option<LongRun> {
         let goals = self.long_run();
         let first = goals.first()?;
-        let grades = goals.iter().filter_map(|goal| self.work.grade(goal.test));
-        let passed = grades.map(SavedGrade::seeds_passed).sum();
+        let passed = |goal: &Goal<'_>| self.work.grade(goal.test).map_or(0, SavedGrade::seeds_passed);
         if first.seeds.last == u64::MAX {
             let mut stages: Vec<&str> = goals.iter().map(|goal| goal.test.stage()).collect();
             stages.dedup();
+            let passed = goals.iter().map(passed).min()?;
             return Some(LongRun { subject: stages.join(", ").to_uppercase(), passed, needed: None });
         }
-        let subject = if goals.len() == 1 { first.test.id.clone() } else { format!("{} tests", goals.len()) };
-        Some(LongRun { subject, passed, needed: Some(goals.iter().map(|goal| goal.seeds.last).sum()) })
+        // Each fix needs its own number of seeds, so the line follows one at a time.
+        Some(LongRun {
+            subject: first.test.id.clone(),
+            passed: passed(first),
+            needed: Some(first.seeds.last),
+        })
     }
 
     /// The report to show, which may be outdated. The first failure of a new stage makes room for the news of the last one.

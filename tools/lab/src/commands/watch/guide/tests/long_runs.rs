@@ -29,9 +29,13 @@ fn a_finished_stage_gets_new_seeds_until_the_next_is_begun() {
     restarted.work.saved = guide.work.saved.clone();
     restarted.edit(&finished).finish(&finished);
     assert_eq!(goals(&restarted)[0], ("2a::vote_table".into(), 501, u64::MAX));
-    let passed = 480 + catalog.tests_of("2a").map(|test| test.seeds).sum::<u64>();
+    let passed = catalog.tests_of("2a").map(|test| test.seeds).min().unwrap();
     let line = restarted.screen().long_run.unwrap().line(true);
-    assert_eq!(line, format!("Trying more seeds of 2A: {passed} have passed."));
+    assert_eq!(line, format!("Trying more seeds of 2A: each test has passed at least {passed}."));
+
+    let without_stubs = code(("2b", 1), &["2b::start_appends"]);
+    guide.edit(&without_stubs).finish(&without_stubs);
+    assert_eq!(goals(&guide).len(), catalog.tests_of("2a").count());
 
     let begun = code(("2b", 1), &[]);
     guide.edit(&begun).finish(&begun);
@@ -45,12 +49,12 @@ fn a_rare_failure_is_shown_despite_a_choice_and_is_looked_for_after_each_edit() 
     let finished = code(("2a", 4), &[]);
     let mut guide = Guide::at(&catalog, &finished);
     guide.choose_stage("2b");
-    let failure =
-        SavedFailure { seed: Some(90), seeds_asked: 270, ..SavedFailure::saying(Class::Safety, "") };
+    let failure = SavedFailure { seed: Some(90), ..SavedFailure::saying(Class::Safety, "") };
+    add(&mut guide, &finished, TEST, SavedGrade::passing(&finished.hash(), 21, 89));
     add(&mut guide, &finished, TEST, SavedGrade::failing(&finished.hash(), failure));
     assert_eq!(
         guide.text(),
-        format!("This failure is rare: seed 90 fails, and 20 others pass.\nFAIL {TEST}")
+        format!("This failure is rare: seed 90 fails, and 89 others pass.\nFAIL {TEST}")
     );
 
     for edited in [code(("2b", 1), &[]), code(("2b", 2), &["2b::start_appends"])] {

@@ -92,7 +92,7 @@ impl Model {
 
     /// How a test fails on these seeds, if it does.
     pub(super) fn failure(&self, tasks: &[Task<'_>], test: &Test, seeds: SeedRange) -> Option<SavedFailure> {
-        let on = |seed, failure| SavedFailure { seed: Some(seed), seeds_asked: seeds.count(), ..failure };
+        let on = |seed, failure| SavedFailure { seed: Some(seed), ..failure };
         let is_found =
             self.rare_bug.as_ref() == Some(&test.id) && (seeds.first..=seeds.last).contains(&RARE_SEED);
         let common = self.common_failure(tasks, test).map(|failure| on(seeds.first, failure));
