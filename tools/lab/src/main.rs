@@ -14,5 +14,6 @@ fn run() -> Result<u8, Error> {
     }
     let arguments = commands::read_command_line()?;
     commands::watch_for_interrupts()?;
-    commands::dispatch(commands::catalog()?, arguments.command.as_ref())
+    let command = arguments.command.as_ref();
+    commands::dispatch(commands::catalog_for(command)?, command)
 }

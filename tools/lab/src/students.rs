@@ -4,7 +4,7 @@ use std::sync::OnceLock;
 
 use labgrading::{Catalog, CatalogError, Lab, Owner, is_of_module};
 
-static CATALOG: OnceLock<Result<Catalog, CatalogError>> = OnceLock::new();
+static CATALOG: OnceLock<Catalog> = OnceLock::new();
 
 /// The catalogue of the kit around the current folder, which is read once.
 ///
@@ -12,12 +12,18 @@ static CATALOG: OnceLock<Result<Catalog, CatalogError>> = OnceLock::new();
 ///
 /// Returns the first error in the catalogue. Call this first: the functions below panic if the catalogue is invalid.
 pub fn catalog() -> Result<&'static Catalog, CatalogError> {
-    CATALOG.get_or_init(load).as_ref().map_err(CatalogError::clone)
+    if let Some(catalog) = CATALOG.get() {
+        return Ok(catalog);
+    }
+    let catalog = load()?;
+    Ok(CATALOG.get_or_init(|| catalog))
 }
 
-/// Supplies the catalogue to a program that runs outside any kit. Call this before any other function here.
+/// Supplies the catalogue to a program that cannot read one from a kit. An invalid one has no effect.
 pub fn use_catalog(text: &str) {
-    CATALOG.get_or_init(|| Catalog::read(text));
+    if let Ok(catalog) = Catalog::read(text) {
+        CATALOG.get_or_init(|| catalog);
+    }
 }
 
 #[cfg(not(test))]

@@ -7,7 +7,7 @@
 use std::path::Path;
 use std::{env, fs};
 
-use crate::kit_files::{CATALOG_FILE, kit_root};
+use crate::kit_files::{CATALOG_FILE, kit_root, with_remedy};
 use crate::{Catalog, Requirement, Stage};
 
 /// Generates the `#[test]` functions of a package with graded tests; call it from the build script. A stage's file
@@ -61,7 +61,15 @@ fn load_catalog() -> Option<Catalog> {
     // With an absolute path, a kit that is copied together with its `target` folder would watch the original's file.
     let up = "../".repeat(here.components().count() - root.components().count());
     println!("cargo::rerun-if-changed={up}{CATALOG_FILE}");
-    let catalog = Catalog::load().inspect_err(|mistake| println!("cargo::error={mistake}")).ok()?;
+    let catalog = match Catalog::load() {
+        Ok(catalog) => catalog,
+        Err(mistake) => {
+            for line in with_remedy(root, mistake).lines() {
+                println!("cargo::error={line}");
+            }
+            return None;
+        }
+    };
     println!("cargo::rustc-check-cfg=cfg(in_catalog, values(any()))");
     // Parsing the catalogue takes longer than many tests do, so the harness gets the labs from this variable.
     let labs = serde_json::to_string(&catalog.labs).expect("labs consist of strings");

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::Test;
+use crate::kit_files::{self, HINTS_FILE};
 
 /// The hints for one task or checkpoint, from least to most specific: where to look, the rule, a code outline and,
 /// for a task, a failing run.
@@ -28,9 +29,8 @@ impl Hints {
     ///
     /// Says why the file cannot be read, or describes its first error.
     pub fn load() -> Result<Hints, String> {
-        const FILE: &str = "handouts/hints.toml";
-        let text = crate::kit_files::read(FILE).map_err(|why| format!("{FILE}: {why}"))?;
-        Hints::read(&text).map_err(|error| format!("{FILE}: {error}"))
+        let text = kit_files::read(HINTS_FILE).map_err(|why| format!("{HINTS_FILE}: {why}"))?;
+        Hints::read(&text).map_err(|error| format!("{HINTS_FILE}: {error}"))
     }
 
     /// Parses the text of a hints file, in any language.

@@ -129,7 +129,7 @@ fn run(arguments: &Arguments) -> Result<u8, Error> {
         _ => {}
     }
     let format = if arguments.format == "json" { Format::Libtest } else { Format::text() };
-    let catalog = students::catalog()?;
+    let catalog = super::catalog()?;
     let nextest_run = env::var("NEXTEST_RUN_ID").ok();
     let advice = nextest_run.is_none().then(|| unit_test_advice(&arguments.filters)).flatten();
     let tests = arguments.select(catalog).map_err(|unknown| advice.clone().map_or(unknown, Error::Usage))?;

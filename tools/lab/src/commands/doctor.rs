@@ -6,13 +6,14 @@ use std::process::Command;
 
 use labgrading::files_under;
 
+use super::build_warnings;
 use crate::error::Error;
 use crate::kit::checksums::{self, Change};
 use crate::kit::identity::{IDENTITY, Identity};
 use crate::kit::pristine::{self, ORIGINAL};
 use crate::kit::{Kit, ungraded};
 use crate::os::disk;
-use crate::terminal::{self, BAD, GOOD, fitted, painted, put};
+use crate::terminal::{self, BAD, DULL, GOOD, fitted, labelled, painted, put};
 use crate::{os, students};
 
 /// The oldest compiler version that can build the kit, as (major, minor).
@@ -43,6 +44,9 @@ pub(crate) fn examine(kit: &Kit) -> Result<bool, Error> {
         let word = if finding.is_ok { painted(GOOD, "ok  ") } else { painted(BAD, "FAIL") };
         put(format_args!("{word}  {}\n", finding.text));
         all_ok &= finding.is_ok;
+    }
+    for warning in build_warnings::all(kit) {
+        put(labelled(DULL, "warn  ", &warning, terminal::width()));
     }
     Ok(all_ok)
 }

@@ -3,6 +3,7 @@
 mod answer;
 mod args;
 mod book;
+mod build_warnings;
 mod cargo_test;
 mod check_history;
 pub mod cluster;
@@ -29,15 +30,16 @@ mod watch;
 
 use std::process::ExitCode;
 
+use labgrading::kit_files::{CATALOG_FILE, with_remedy};
 use labgrading::{Catalog, Test};
 
-use crate::build;
 use crate::error::Error;
 use crate::exit::{KIT_FAILED, PASSED};
 use crate::kit::{Code, Kit, busy, pristine};
 use crate::os::process_group;
 use crate::run::process;
 use crate::terminal::{self, interrupt};
+use crate::{build, students};
 
 pub use self::args::{Arguments, Command, read_command_line};
 pub use self::cargo_test::cargo_test;
@@ -72,15 +74,30 @@ pub fn exit_code(result: Result<u8, Error>) -> ExitCode {
 ///
 /// If the current folder is not inside a kit, or if its catalogue is invalid.
 pub fn catalog() -> Result<&'static Catalog, Error> {
-    Kit::find()?;
-    Ok(crate::students::catalog()?)
+    let kit = Kit::find()?;
+    students::catalog().map_err(|mistake| Error::Kit(with_remedy(kit.root(), mistake)))
 }
 
-/// Installs a Ctrl-C handler that kills the test processes and compilers. The command then reports the interruption.
+/// Like [`catalog`]. `doctor` falls back to the catalogue as it was released, so that it can restore that file.
 ///
 /// # Errors
 ///
-/// If a handler is already installed.
+/// As for [`catalog`].
+pub fn catalog_for(command: Option<&Command>) -> Result<&'static Catalog, Error> {
+    if matches!(command, Some(Command::Doctor { write_list: false, .. }))
+        && students::catalog().is_err()
+        && let Some(released) = pristine::released(&Kit::find()?, CATALOG_FILE)
+    {
+        students::use_catalog(&released);
+    }
+    catalog()
+}
+
+/// Makes Ctrl-C and SIGTERM kill the test processes and compilers. The command then reports the interruption.
+///
+/// # Errors
+///
+/// If the machine refuses a thread.
 pub fn watch_for_interrupts() -> Result<(), Error> {
     interrupt::watch(|| {
         process::kill_all();
@@ -120,7 +137,7 @@ pub fn dispatch(catalog: &Catalog, command: Option<&Command>) -> Result<u8, Erro
         }
         Command::Cluster(arguments) => cluster::run(kit, Code::STUDENT, "cluster", arguments),
         Command::Torture(arguments) => torture::run(kit, arguments),
-        Command::Submit { archive } => submit::run(catalog, kit, archive).map(|()| PASSED),
+        Command::Submit { archive } => submit::run(catalog, kit, archive.as_deref()).map(|()| PASSED),
         Command::Update { from, force } => update::run(kit, from, *force).map(|()| PASSED),
         Command::Doctor { write_list: true, .. } => doctor::write_list(kit).map(|()| PASSED),
         Command::Doctor { restore: true, .. } => pristine::restore(kit).map(|()| PASSED),

@@ -24,9 +24,9 @@ use std::ffi::OsString;
 use std::iter;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::LazyLock;
+use std::sync::OnceLock;
 
-use labgrading::kit_files::kit_root;
+use labgrading::kit_files::{HINTS_FILE, kit_root, with_remedy};
 use labgrading::text::decode_lossily;
 use labgrading::{Catalog, Hints, Lab, Test, is_of_module, source_hash, sources_under};
 use laboutput::quoted;
@@ -152,8 +152,17 @@ pub struct Kit {
 
 /// The kit's hints, which are parsed on first use.
 pub(crate) fn hints() -> Result<&'static Hints, Error> {
-    static HINTS: LazyLock<Result<Hints, String>> = LazyLock::new(Hints::load);
-    HINTS.as_ref().map_err(|why| Error::Kit(why.clone()))
+    static HINTS: OnceLock<Hints> = OnceLock::new();
+    if let Some(hints) = HINTS.get() {
+        return Ok(hints);
+    }
+    let kit = Kit::find()?;
+    let problem = match Hints::load() {
+        Err(why) => why.trim_end().to_owned(),
+        Ok(_) if pristine::has_damaged_hints(&kit) => format!("{HINTS_FILE} is incomplete"),
+        Ok(hints) => return Ok(HINTS.get_or_init(|| hints)),
+    };
+    Err(Error::Kit(with_remedy(kit.root(), problem)))
 }
 
 impl Kit {

@@ -1,6 +1,5 @@
 //! Plans an update: which of a kit's files are written, removed or kept.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
@@ -34,8 +33,11 @@ impl<'a> Plan<'a> {
         };
         let frozen: Vec<&str> = modules().filter(is_frozen).collect();
         let mut plan = Plan::default();
-        for path in old.keys().chain(new.keys()).map(String::as_str).collect::<BTreeSet<_>>() {
-            let content = present(path);
+        // On macOS and Windows, `notes.md` opens the file that the old kit called `Notes.md`.
+        let added = new.keys().filter(|path| !old.contains_key(*path));
+        for path in old.keys().chain(added).map(String::as_str) {
+            let is_renamed = plan.removed.iter().any(|removed| is_same_file(root, removed, path));
+            let content = if is_renamed { None } else { present(path) };
             if content.as_ref() == new.get(path) {
                 continue;
             }
@@ -50,6 +52,13 @@ impl<'a> Plan<'a> {
                 plan.discarded.extend((is_changed && content.is_some()).then_some(path));
             }
         }
+        plan.written.sort_unstable();
         plan
     }
+}
+
+/// True if `new` differs from `old` only in case, and the disk ignores that.
+fn is_same_file(root: &Path, old: &str, new: &str) -> bool {
+    let real = |path: &str| root.join(path).canonicalize().ok();
+    old.to_lowercase() == new.to_lowercase() && real(old) == real(new)
 }

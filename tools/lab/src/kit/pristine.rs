@@ -8,7 +8,10 @@ use std::fs;
 use std::io::Read;
 use std::path::Path;
 
-use labgrading::{bytes_hash, files_under};
+use labgrading::kit_files::HINTS_FILE;
+pub use labgrading::kit_files::ORIGINAL;
+use labgrading::text::decode;
+use labgrading::{Hints, bytes_hash, files_under};
 use laboutput::{Access, shown};
 
 use crate::error::Error;
@@ -20,9 +23,6 @@ use crate::kit::{Kit, answers, backups, checksums, executables};
 pub use crate::os::archive::Files;
 use crate::os::archive::{SIZE_MAX, read_file, stays_inside, tar, untar};
 use crate::terminal::{self, fitted, put};
-
-/// The name of the archive that contains the pristine copy, in the kit's folder.
-pub const ORIGINAL: &str = "kit-files.tar";
 
 /// Where an update puts the new versions of files that the student has edited. Git and the grader ignore this folder.
 const NEW_VERSIONS: &str = "target/lab/new";
@@ -121,7 +121,23 @@ pub(crate) fn damage(kit: &Kit) -> Result<Vec<checksums::Change>, Error> {
             changes.push(checksums::Change { what: "missing", file });
         }
     }
+    if has_damaged_hints(kit) {
+        changes.push(checksums::Change { what: "damaged", file: HINTS_FILE.into() });
+    }
     Ok(changes)
+}
+
+/// True if the hints of a student kit are invalid or cut short. They have no checksum, because anyone may reword them.
+pub(super) fn has_damaged_hints(kit: &Kit) -> bool {
+    let Ok(bytes) = fs::read(kit.root().join(HINTS_FILE)) else { return false };
+    let Some(original) = released(kit, HINTS_FILE) else { return false };
+    let Ok(text) = decode(&bytes) else { return true };
+    if text == original {
+        return false;
+    }
+    let text = text.replace("\r\n", "\n");
+    let is_cut = original.strip_prefix(text.trim_end()).is_some_and(|rest| !rest.trim().is_empty());
+    is_cut || Hints::read(&text).is_err()
 }
 
 /// Restores the kit's files that have changed or are missing, and keeps a copy of the changed ones. The student's own
@@ -303,6 +319,37 @@ mod tests {
     fn update(here: &Path, newer: &Path) {
         let kit = Kit::at(here.into(), here.join("target"));
         replace(&kit, &read(newer).unwrap(), &read_copy(newer).unwrap()).unwrap();
+    }
+
+    #[test]
+    fn hints_are_damaged_if_they_are_invalid_or_cut_short_but_not_if_reworded() {
+        let original = "[2a]\none = ['a']\ntwo = ['b']\n";
+        for (text, is_damaged) in [
+            (original, false),
+            (original.trim_end(), false),
+            ("\u{feff}[2a]\r\none = ['a']\r\ntwo = ['b']\r\n", false),
+            ("[2a]\none = ['my words']\n", false),
+            ("", true),
+            ("[2a]\none = ['a']\n", true),
+            ("[2a]\none = ['", true),
+            ("<<<<<<< HEAD\n", true),
+        ] {
+            let here = kit(&[(HINTS_FILE, text)], &[(HINTS_FILE, original)]);
+            let kit = Kit::at(here.path().into(), here.path().join("target"));
+            assert_eq!(has_damaged_hints(&kit), is_damaged, "{text:?}");
+        }
+    }
+
+    /// The CI step `windows-journey` runs this on a disk that ignores case.
+    #[test]
+    fn a_file_whose_name_changes_only_in_case_is_renamed_unless_it_is_edited() {
+        for (mine, new) in [("old", "old"), ("old", "new"), ("edited", "new")] {
+            let here = kit(&[("Notes.md", mine)], &[("Notes.md", "old")]);
+            update(here.path(), kit(&[], &[("notes.md", new)]).path());
+            let (name, text) = if mine == "old" { ("notes.md", new) } else { ("Notes.md", mine) };
+            assert!(files_under(here.path()).unwrap().contains(&here.path().join(name)), "{mine} {new}");
+            assert_eq!(fs::read_to_string(here.path().join(name)).unwrap(), text);
+        }
     }
 
     /// Cargo rejects a package that has both `tests/x.rs` and `tests/x/main.rs`, so even an edited file must be
