@@ -139,9 +139,9 @@ pub enum Command {
     Torture(ClusterArguments),
     /// Pack your files for submission and show their score.
     Submit {
-        /// The archive to write. Your source files are found automatically.
-        #[arg(value_name = "ARCHIVE", default_value = "submission.tar.gz")]
-        archive: PathBuf,
+        /// The archive to write. Your source files are found automatically. Default: submission.tar.gz in the kit's top folder.
+        #[arg(value_name = "ARCHIVE")]
+        archive: Option<PathBuf>,
     },
     /// Update to a newer kit, keeping your work.
     Update {

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use labgrading::text::decode_lossily;
 use labgrading::{Catalog, Class, Lab, OwnMessages, Test, bytes_hash, files_under};
+use laboutput::shown;
 use serde::{Deserialize, Serialize};
 
 use crate::build::{submission, syntax};
@@ -74,7 +75,9 @@ impl Points {
 
 /// Writes the archive, and prints its contents and the latest score. A deadline may be near, so the archive is
 /// written before any slow check, and no such check makes the command fail.
-pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Error> {
+pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: Option<&Path>) -> Result<(), Error> {
+    let default = kit.root().join("submission.tar.gz");
+    let archive = archive.unwrap_or(&default);
     check_argument(archive)?;
     let sources = sources(kit)?;
     // A file that cannot be graded must not prevent the archive.
@@ -112,7 +115,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
     if !archive.extension().is_some_and(|extension| extension == "gz" || extension == "tgz") {
         warn(&format!("{} is a .tar.gz archive of all your labs, despite its name", archive.display()));
     }
-    put(format_args!("{} contains\n", archive.display()));
+    put(format_args!("{} contains\n", shown(archive)));
     for File { path, bytes, .. } in &manifest.files {
         put(format_args!("  {path:<32}  {bytes:>7} bytes\n"));
     }
@@ -123,12 +126,14 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
         warn(&format!("cannot compare your kit with the grader's: {error}"));
         Vec::new()
     });
-    if changes.is_empty() {
+    if !changes.is_empty() {
+        warn(&ungraded::describe(&changes));
+    }
+    if !changes.iter().any(ungraded::Change::can_affect_labs) {
         put(score(catalog, &manifest, &work));
         warn_about_syntax(&sources);
         return Ok(());
     }
-    warn(&ungraded::describe(&changes));
     say("\nThe archive is written. Checking that it compiles without those changes.");
     match submission::first_broken_lab(catalog, kit, &sources) {
         Ok(None) => {

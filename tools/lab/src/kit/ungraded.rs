@@ -107,6 +107,16 @@ pub(crate) fn describe(changes: &[Change]) -> String {
 }
 
 impl Change {
+    /// False if the labs compile with the original whenever they do with this file.
+    pub(crate) fn can_affect_labs(&self) -> bool {
+        // The labs' build scripts use `labgrading`, and only the harness's top crate names the student's types.
+        let is_in = |folders: [&str; 2]| folders.iter().any(|folder| self.file.starts_with(folder));
+        self.is_new
+            || self.file.ends_with("Cargo.toml")
+            || is_in(["tools/labgrading/", "tests/harness/src/"])
+            || !is_in(["tools/", "tests/"])
+    }
+
     fn remedy(&self) -> String {
         let in_lab = labs().iter().find_map(|lab| {
             Some((lab.modules.first()?, self.file.strip_prefix(&format!("{}/", lab.source()))?))
@@ -154,6 +164,19 @@ mod tests {
         files.iter().for_each(|(path, content)| disk::write(&folder.path().join(path), content).unwrap());
         let kit = Kit::at(folder.path().into(), folder.path().join("target"));
         Some((warning(&kit)?, describe(&changes(&kit).unwrap())))
+    }
+
+    #[test]
+    fn an_edit_to_a_test_or_a_tool_cannot_affect_the_labs() {
+        let can_affect = |file: &str| Change { file: file.into(), is_new: false }.can_affect_labs();
+        for file in
+            [LIB, "Cargo.lock", "labrpc/src/lib.rs", "tests/harness/src/raft.rs", "tools/lab/Cargo.toml"]
+        {
+            assert!(can_affect(file), "{file}");
+        }
+        for file in ["tests/raft_2a/rules.rs", "tests/catalog.toml", "tools/lab/src/lib.rs"] {
+            assert!(!can_affect(file), "{file}");
+        }
     }
 
     #[test]
