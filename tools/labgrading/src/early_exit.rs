@@ -1,15 +1,15 @@
 //! Decides whose fault it is when a process that runs a test or a scenario ends without a verdict.
 //!
-//! The run is repeated alone ([`run_or_repeat_alone`]). Runs are deterministic, so only a death that recurs can be the
+//! A test, or a run of a search, is repeated alone ([`run_or_repeat_alone`]). Runs are deterministic, so only a death that recurs can be the
 //! code's. Even then, the exit status may show a [`Shortage`] of the machine. Any other death gets a [`report`].
 //!
 //! On Linux, the simulator catches a stack overflow and reports it itself. Elsewhere, the operating system kills the
 //! process, and the cause is inferred here.
 
 use std::fmt::{self, Display};
-use std::io;
 use std::process::ExitStatus;
 use std::sync::{PoisonError, RwLock};
+use std::{hint, io};
 
 use crate::{Class, Evidence, FailureReport};
 
@@ -18,6 +18,12 @@ pub const VERDICT_MARKER: &str = "\u{1e}verdict";
 
 /// The number of lines of standard error that the report shows.
 const LINES_SHOWN: usize = 5;
+
+/// The exit code of a stack overflow on Windows.
+const STATUS_STACK_OVERFLOW: u32 = 0xc000_00fd;
+
+/// At least the memory that a test may use.
+const TEST_BYTES: usize = 512 << 20;
 
 /// Whether other runs of this process may be under way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,8 +67,20 @@ impl Shortage {
         if let Some(signal) = std::os::unix::process::ExitStatusExt::signal(&status) {
             return Shortage::of_signal(signal);
         }
+        // Windows raises the same exception if it has no memory for a stack's next page.
+        if status.code() == Some(STATUS_STACK_OVERFLOW.cast_signed()) {
+            return Shortage::of_memory(TEST_BYTES);
+        }
         let all = [Shortage::Threads, Shortage::Memory, Shortage::Killed];
         all.into_iter().find(|shortage| status.code() == Some(*shortage as i32))
+    }
+
+    /// Asks the machine for this much memory.
+    pub fn of_memory(bytes: usize) -> Option<Shortage> {
+        let mut memory = Vec::<u8>::new();
+        let is_refused = memory.try_reserve_exact(bytes).is_err();
+        drop(hint::black_box(memory));
+        is_refused.then_some(Shortage::Memory)
     }
 
     /// The shortage that a fatal signal shows, unless a program's own instructions raise that signal.
@@ -118,9 +136,6 @@ pub fn report(name: &str, seed: Option<u64>, status: ExitStatus, errors: &str) -
 }
 
 fn is_stack_overflow(status: ExitStatus, errors: &str) -> bool {
-    /// Windows's `STATUS_STACK_OVERFLOW`.
-    const EXIT_CODE: u32 = 0xc000_00fd;
-
     // On macOS, Rust's runtime does not recognize a coroutine's guard page. Safe code cannot otherwise segfault.
     #[cfg(target_os = "macos")]
     if let Some(signal) = std::os::unix::process::ExitStatusExt::signal(&status) {
@@ -130,7 +145,7 @@ fn is_stack_overflow(status: ExitStatus, errors: &str) -> bool {
             return true;
         }
     }
-    status.code() == Some(EXIT_CODE.cast_signed()) || errors.contains("has overflowed its stack")
+    status.code() == Some(STATUS_STACK_OVERFLOW.cast_signed()) || errors.contains("has overflowed its stack")
 }
 
 #[cfg(test)]

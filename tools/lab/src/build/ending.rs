@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display};
 use std::sync::Mutex;
-use std::{hint, thread};
+use std::thread;
 
 use labgrading::early_exit::Shortage;
 
@@ -63,11 +63,9 @@ pub(super) fn compiler_that_ended(said: &str) -> Option<(&str, Ending)> {
 pub(super) fn shortage_for_compiler() -> Option<Shortage> {
     const BYTES: usize = 1 << 30;
     const THREADS: usize = 16;
-    let mut memory = Vec::<u8>::new();
-    if memory.try_reserve_exact(BYTES).is_err() {
-        return Some(Shortage::Memory);
+    if let Some(shortage) = Shortage::of_memory(BYTES) {
+        return Some(shortage);
     }
-    drop(hint::black_box(memory));
     let gate = Mutex::new(());
     thread::scope(|scope| {
         // The threads must all exist at once.

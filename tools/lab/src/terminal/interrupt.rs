@@ -1,4 +1,4 @@
-//! Handles Ctrl-C, and lets `watch` cancel its builds and tests without quitting.
+//! Handles Ctrl-C and SIGTERM, and lets `watch` cancel its builds and tests without quitting.
 //!
 //! An interrupted command kills its test processes and compilers, saves nothing, reports the interruption, and exits
 //! with code 4. To the code that builds and runs tests, a cancellation looks the same.
@@ -24,11 +24,7 @@ static IS_CANCELLED: AtomicBool = AtomicBool::new(false);
 /// Kills the processes that this command has started.
 static END_CHILDREN: OnceLock<fn()> = OnceLock::new();
 
-/// Installs a Ctrl-C handler that records the interruption and calls `end_children`, instead of exiting.
-///
-/// # Errors
-///
-/// If a handler is already installed.
+/// Installs a handler that records an interruption and calls `end_children`, instead of exiting.
 pub(crate) fn watch(end_children: fn()) -> Result<(), Error> {
     END_CHILDREN.get_or_init(|| end_children);
     if is_background_job() {
@@ -38,6 +34,26 @@ pub(crate) fn watch(end_children: fn()) -> Result<(), Error> {
             request();
         })?;
     }
+    install_handler()
+}
+
+/// The crate `ctrlc` would take SIGTERM only together with SIGHUP, which must stay ignored under `nohup`.
+#[cfg(unix)]
+fn install_handler() -> Result<(), Error> {
+    use signal_hook::consts::{SIGINT, SIGTERM};
+
+    let mut signals = signal_hook::iterator::Signals::new([SIGINT, SIGTERM])
+        .map_err(|error| Error::of_io(format!("cannot handle Ctrl-C: {error}"), &error))?;
+    threads::spawn(move || {
+        for _ in signals.forever() {
+            request();
+        }
+    })?;
+    Ok(())
+}
+
+#[cfg(not(unix))]
+fn install_handler() -> Result<(), Error> {
     ctrlc::set_handler(request).map_err(|error| match error {
         ctrlc::Error::System(cause) => Error::of_io(format!("cannot handle Ctrl-C: {cause}"), &cause),
         other => Error::Kit(format!("cannot handle Ctrl-C: {other}")),

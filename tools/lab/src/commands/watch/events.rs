@@ -56,12 +56,12 @@ fn read_terminal() -> io::Result<Vec<Event>> {
     Ok(keys.into_iter().filter_map(Key::of).map(Event::Key).chain(resized).collect())
 }
 
-/// Forwards the signals after which the terminal must be restored or set up again. SIGINT has its own handler.
+/// Forwards the signals after which the terminal must be restored or set up again. SIGINT and SIGTERM have their own handler.
 #[cfg(unix)]
 pub(super) fn forward_signals(queue: Sender<Event>) -> Result<(), Error> {
-    use signal_hook::consts::{SIGCONT, SIGHUP, SIGTERM};
+    use signal_hook::consts::{SIGCONT, SIGHUP};
 
-    let mut signals = signal_hook::iterator::Signals::new([SIGCONT, SIGHUP, SIGTERM])
+    let mut signals = signal_hook::iterator::Signals::new([SIGCONT, SIGHUP])
         .map_err(|error| Error::Kit(format!("cannot handle signals: {error}")))?;
     let event = |signal| if signal == SIGCONT { Event::Continued } else { Event::Key(Key::Quit) };
     threads::spawn(move || signals.forever().try_for_each(|signal| queue.send(event(signal))))?;

@@ -13,6 +13,7 @@ mod guide;
 mod job;
 mod keys;
 mod long_run;
+mod memory;
 mod round;
 mod scheduler;
 mod session;
@@ -37,6 +38,7 @@ use crate::terminal::{self, Size, interrupt, put};
 
 /// Regrades the code after each save, until the user quits. `names` may choose a stage or a test.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[String]) -> Result<u8, Error> {
+    memory::secure()?;
     let named = if names.is_empty() { Vec::new() } else { catalog.select(names)? };
     let (queue, events) = mpsc::channel();
     thread::scope(|scope| {
