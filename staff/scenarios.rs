@@ -489,6 +489,7 @@ fn finish_ends_all_faults_even_if_its_leadership_never_comes() {
     let applied =
         rows(&execution).into_iter().filter(|row| row.kind == Kind::Applied && row.at.as_secs() >= 3);
     assert_eq!(BTreeSet::from_iter(applied.map(|row| row.node)).len(), 3);
+    assert_eq!(reasons(&record("at 3s finish")), [""], "it may come at the very end");
     assert_eq!(reasons(&record("at 1s finish\nat 1s crash S0")), ["", "the run ended first"]);
 }
 

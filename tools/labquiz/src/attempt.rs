@@ -22,7 +22,7 @@ pub(crate) enum Attempt {
     /// It has `finish with cuts`, which correct code may fail.
     LastingCuts,
     /// The changed code passes.
-    Unbroken,
+    Unbroken { has_finished: bool },
     /// Nothing but `finish` has fired.
     NoAction,
     /// It is the known run itself.
@@ -78,7 +78,10 @@ impl Judge {
             return Ok(Attempt::LastingCuts);
         }
         inspect(&run);
-        let Some(failure) = &run.failure else { return Ok(Attempt::Unbroken) };
+        let Some(failure) = &run.failure else {
+            let has_finished = run.fired().iter().any(|action| action.verb == "finish");
+            return Ok(Attempt::Unbroken { has_finished });
+        };
         if failure.class == Class::KitFault.to_string() {
             return Err(Error::Kit(failure.report.clone()));
         }

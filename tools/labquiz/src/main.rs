@@ -61,9 +61,7 @@ fn run(arguments: &QuizArguments) -> Result<u8, Error> {
     let seed = arguments.seed.unwrap_or_else(|| std::hash::RandomState::new().hash_one(()) % 10_000);
     put(screens::introduction(seed));
 
-    let progress = Progress::new("copying your code");
     let tree = WorkTree::of_sources(&kit)?;
-    drop(progress);
     let files = Overlay::default();
     let tests = catalog.tests.iter().collect();
     let solution = Solution { catalog, tree: &tree, kit: tree.kit(), code: Code::STUDENT, files, tests };

@@ -127,7 +127,8 @@ pub(crate) fn attempt(attempt: &Attempt, stage: &str, known_actions: usize) -> S
         Attempt::LastingCuts => {
             paragraph("Not solved: correct code can fail `finish with cuts`. Use `finish`.")
         }
-        Attempt::Unbroken => {
+        Attempt::Unbroken { has_finished: true } => paragraph("Not solved: no rule is broken."),
+        Attempt::Unbroken { has_finished: false } => {
             paragraph("Not solved: no rule is broken. Progress is checked only by `finish`.")
         }
         Attempt::NoAction => paragraph("Not solved: the run needs an action of yours besides `finish`."),

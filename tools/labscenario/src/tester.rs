@@ -105,14 +105,16 @@ impl Tester {
 
     pub(crate) fn run(&mut self, scenario: &Scenario) {
         let mut steps: Vec<(usize, &Step)> = scenario.steps.iter().enumerate().collect();
-        steps.retain(|(_, step)| step.at < scenario.settings.duration);
+        // Only `finish` has an effect at the very end, because its checks take their own time.
+        let end = scenario.settings.duration;
+        steps.retain(|(_, step)| step.at < end || (step.at == end && step.action.is_finish()));
         steps.sort_by_key(|(_, step)| step.at);
         let start = *self.sites.start.lock();
         for (index, step) in steps {
             self.advance_to(start + step.at);
             self.begin(index, step.trigger, &step.action);
         }
-        self.advance_to(start + scenario.settings.duration);
+        self.advance_to(start + end);
         // A cluster that has lost its leader for good must not escape the check.
         for (_, index, action) in mem::take(&mut self.waiting) {
             if action.is_finish() {

@@ -12,15 +12,15 @@ mod unit;
 mod walk;
 
 use std::collections::BTreeMap;
-use std::fs::{self, File, TryLockError};
+use std::fs::{self, File};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::thread;
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use lab::Error;
 use lab::kit::Kit;
-use lab::terminal::interrupt;
+use lab::terminal::file_lock::wait_for_lock;
+use lab::terminal::progress::Progress;
 use labgrading::bytes_hash;
 
 pub use self::read::read_kit;
@@ -28,9 +28,6 @@ use self::read::read_sources;
 use self::seed::copy_with_time;
 pub use self::seed::{Builds, seed, seed_all};
 pub use self::walk::{below, readable};
-
-/// How often a waiting process checks whether the work tree is free.
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The differences between a work tree and the kit.
 #[derive(Clone, Debug, Default)]
@@ -104,6 +101,7 @@ impl WorkTree {
         read: impl FnOnce() -> Result<BTreeMap<PathBuf, Vec<u8>>, Error>,
     ) -> Result<WorkTree, Error> {
         let lock = lock(folder)?;
+        let _progress = Progress::new("copying the kit");
         let tree = WorkTree {
             original: read()?,
             copy: Kit::at(folder.join("work"), folder.join("target")),
@@ -255,23 +253,8 @@ fn lock(folder: &Path) -> Result<Option<File>, Error> {
     fs::create_dir_all(folder).map_err(|error| Error::file("create", folder, &error))?;
     let path = folder.join("lock");
     let file = File::create(&path).map_err(|error| Error::file("create", &path, &error))?;
-    let mut was_told = false;
-    loop {
-        match file.try_lock() {
-            Ok(()) => return Ok(Some(file)),
-            Err(TryLockError::Error(_)) => return Ok(None),
-            Err(TryLockError::WouldBlock) if interrupt::requested() => {
-                return Err(Error::Interrupted("interrupted while waiting; nothing was graded".into()));
-            }
-            Err(TryLockError::WouldBlock) => {}
-        }
-        if !was_told {
-            eprintln!("waiting for another `cargo lab` command, which is using the copy of the kit");
-            was_told = true;
-        }
-        // A blocking call would not notice Ctrl-C.
-        thread::sleep(POLL_INTERVAL);
-    }
+    let is_locked = wait_for_lock(|| file.try_lock(), "waiting for another `cargo lab` command")?;
+    Ok(is_locked.then_some(file))
 }
 
 fn write_if_different(path: &Path, content: &[u8]) -> Result<(), Error> {

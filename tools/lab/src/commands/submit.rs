@@ -76,7 +76,8 @@ impl Points {
 /// Writes the archive, and prints its contents and the latest score. A deadline may be near, so the archive is
 /// written before any slow check, and no such check makes the command fail.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: Option<&Path>) -> Result<(), Error> {
-    let default = kit.root().join("submission.tar.gz");
+    let is_at_top = std::env::current_dir().is_ok_and(|here| here == kit.root());
+    let default = if is_at_top { Path::new("") } else { kit.root() }.join("submission.tar.gz");
     let archive = archive.unwrap_or(&default);
     check_argument(archive)?;
     let sources = sources(kit)?;

@@ -235,7 +235,6 @@ impl Runner {
     pub fn find_for_quiz(&self, stage: &str) -> Result<Finding, Error> {
         let mut command = self.command("quiz");
         command.args([stage, "--servers=3", "--seeds=1", "--single-faults"]);
-        command.arg(format!("--seconds={}", TIME_MAX.as_secs() / 2));
         match self.json_of(&mut command, "search", "") {
             Err(Error::ScenarioDied(_)) => Ok(Finding::Unsuitable),
             json => Ok(decoded::<QuizResult>(&json?)?.finding),

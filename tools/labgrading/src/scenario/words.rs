@@ -78,7 +78,11 @@ impl<'a> Words<'a> {
         }
         let mut strings = serde_json::Deserializer::from_str(self.0).into_iter();
         let string = strings.next().and_then(Result::ok);
-        let string = string.ok_or_else(|| expected("a string in double quotes", self.peek()))?;
+        let Some(string) = string else {
+            let has_backslash = self.is_at_string() && self.0.contains('\\');
+            let advice = if has_backslash { r"; in a string, write a backslash as \\" } else { "" };
+            return Err(expected("a string in double quotes", self.peek()) + advice);
+        };
         self.0 = &self.0[strings.byte_offset()..];
         Ok(string)
     }

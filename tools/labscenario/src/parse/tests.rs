@@ -123,6 +123,10 @@ fn an_error_names_its_line_and_cause() {
     for (body, start) in [
         ("seed 1\nSeed 2", "line 3: `seed` is set twice"),
         ("servers 0", "line 2: `servers` must be between 1 and 7"),
+        (
+            r#"at 0s submit S0 "C:\dir""#,
+            r#"line 2: expected a string in double quotes, but found `"C:\dir"`; in a string, write a backslash as \\"#,
+        ),
         ("duration 301s", "line 2: `duration` must be between 1ms and 300s"),
         ("crash S0", "line 2: expected at, seed"),
         ("at -1s heal", "line 2: expected a time"),

@@ -40,6 +40,9 @@ use crate::support::Support;
 /// The number of runs between progress reports.
 const PROGRESS_EVERY: usize = 100;
 
+/// The limit on a pass for the quiz. A limit on time would make its questions depend on the machine's load.
+const QUIZ_RUNS: usize = 2000;
+
 fn has_read_only_requests() -> bool {
     #[cfg(feature = "kv")]
     return harness_kv::code().has_read_index;
@@ -58,10 +61,11 @@ pub struct Search {
     #[arg(long)]
     seeds: u64,
     #[arg(long)]
-    seconds: u32,
+    seconds: Option<u32>,
     #[arg(long)]
     jobs: Option<NonZero<usize>>,
-    /// For the quiz: no pairs of faults, and no stalls, whose lines differ between its builds.
+    /// For the quiz: no pairs of faults, and no stalls, whose lines differ between its builds. At most
+    /// [`QUIZ_RUNS`] of each pass.
     #[arg(long)]
     single_faults: bool,
 }
@@ -108,7 +112,7 @@ impl Search {
         support: Support,
         progress: &(dyn Fn(String) + Sync),
     ) -> Result<Conclusion, SearchError> {
-        let deadline = Instant::now() + Duration::from_secs(self.seconds.into());
+        let deadline = self.seconds.map(|seconds| Instant::now() + Duration::from_secs(seconds.into()));
         let jobs = match self.jobs {
             Some(jobs) => jobs.get(),
             None => parallelism::workers(parallelism::LEARNERS_LIMIT).map_err(SearchError::Other)?,
@@ -158,7 +162,7 @@ struct Explorer<'a> {
     search: &'a Search,
     stage: Stage,
     support: Support,
-    deadline: Instant,
+    deadline: Option<Instant>,
     progress: &'a (dyn Fn(String) + Sync),
     jobs: usize,
     workers: Workers,
@@ -213,11 +217,16 @@ impl Explorer<'_> {
         pass: Pass,
         test: impl Fn(Result<Candidate, NoReply>) -> Option<R> + Sync,
     ) -> Option<(usize, R)> {
+        let runs = if self.search.single_faults { QUIZ_RUNS } else { usize::MAX };
         parallel::find_first(
-            self.candidates(pass).take_while(|_| Instant::now() < self.deadline),
+            self.candidates(pass).take(runs).take_while(|_| self.has_time()),
             self.jobs,
             test,
         )
+    }
+
+    fn has_time(&self) -> bool {
+        self.deadline.is_none_or(|deadline| Instant::now() < deadline)
     }
 
     /// The number of runs in a pass; `None` if time runs out.
@@ -228,9 +237,7 @@ impl Explorer<'_> {
             let faults = candidate.and_then(|candidate| self.further_faults(&candidate, workload, kind));
             faults.map(|faults| total.fetch_add(faults.len(), Ordering::Relaxed)).err()
         });
-        error.map_or(Ok((Instant::now() < self.deadline).then_some(total.into_inner())), |(_, error)| {
-            Err(error)
-        })
+        error.map_or(Ok(self.has_time().then_some(total.into_inner())), |(_, error)| Err(error))
     }
 
     /// The candidates of a pass. There can be millions, so their predecessors are rerun on demand.

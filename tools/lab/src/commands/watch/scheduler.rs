@@ -123,6 +123,10 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
 
     /// Makes the other commands follow the screen. If a folder cannot be written, the round reports that.
     pub(super) fn publish(&mut self, guide: &Guide<'a>) {
+        // Writing would create the folder of a kit that has been moved.
+        if !self.kit.root().is_dir() {
+            return;
+        }
         let Work { chosen, shown, .. } = guide.work();
         let now = (chosen.clone(), shown.map(|test| test.id.clone()));
         if now.0 != self.published.0 && chosen.write(self.kit).is_ok() {
