@@ -325,7 +325,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let held = lock(folder.path()).unwrap().expect("this file system has locks");
         let path = folder.path().to_owned();
-        let waiting = thread::spawn(move || lock(&path).is_ok());
+        let waiting = std::thread::spawn(move || lock(&path).is_ok());
         assert!(File::create(folder.path().join("lock")).unwrap().try_lock().is_err());
         drop(held);
         assert!(waiting.join().unwrap());

@@ -14,16 +14,28 @@ use crate::students::{labs, valid};
 const SETTINGS: [&str; 5] =
     [".cargo/config", ".cargo/config.toml", "Cargo.lock", "Cargo.toml", checksums::LIST];
 
-/// The only inputs in `staff`.
-const STAFFS: [&str; 3] = ["staff/hidden", "staff/labconfine", "staff/solutions"];
+/// The folders with inputs that the workspace's manifest does not name.
+const UNNAMED: &[&str] = &[
+    // release: omit begin
+    "staff/hidden",
+    "staff/labconfine",
+    "staff/solutions",
+    // release: omit end
+];
 
 /// These folders are never linked with a student's code.
 const TOOLS: [&str; 6] =
     ["experiments", "tests/labtest", "tools/lab", "tools/labplay", "tools/labquiz", "tools/labworktree"];
 
 /// These inputs are not part of the tests.
-const OUTSIDE_TESTS: [&str; 4] =
-    ["staff/solutions/", "tools/labloopback/", "tools/labnode/", "tools/labscenario/"];
+const OUTSIDE_TESTS: &[&str] = &[
+    // release: omit begin
+    "staff/solutions/",
+    // release: omit end
+    "tools/labloopback/",
+    "tools/labnode/",
+    "tools/labscenario/",
+];
 
 /// One version of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -104,7 +116,7 @@ fn changed(file: &Metadata) -> Option<SystemTime> {
 /// The folders with inputs. A course may have added its own, which the workspace's manifest then names.
 fn folders(root: &Path) -> Vec<String> {
     let manifest = fs::read_to_string(root.join("Cargo.toml")).unwrap_or_default().replace('\'', "\"");
-    let mut folders: Vec<String> = STAFFS.map(String::from).into();
+    let mut folders: Vec<String> = UNNAMED.iter().map(ToString::to_string).collect();
     for entry in fs::read_dir(root).into_iter().flatten().flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         let is_member = || ['"', '/'].iter().any(|end| manifest.contains(&format!("\"{name}{end}")));

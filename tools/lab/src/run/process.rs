@@ -35,9 +35,6 @@ const SILENCE: Duration = Duration::from_secs(5);
 /// just as long.
 pub(crate) const HUNG_MAX: usize = 3;
 
-/// The time limit for a binary to start running its tests, which normally takes milliseconds.
-const START: Duration = Duration::from_secs(120);
-
 /// Without a progress line, a running test is named after this time, and again whenever its time has doubled.
 const NAMED_AFTER: Duration = Duration::from_secs(15);
 
