@@ -1,6 +1,6 @@
 //! The files of the kit that go into a program with the student's code, each with its checksum and its dates.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Metadata};
 use std::path::Path;
 use std::time::SystemTime;
@@ -14,8 +14,9 @@ use crate::students::{labs, valid};
 const SETTINGS: [&str; 5] =
     [".cargo/config", ".cargo/config.toml", "Cargo.lock", "Cargo.toml", checksums::LIST];
 
-/// The folders with inputs that the workspace's manifest does not name.
-const UNNAMED: &[&str] = &[
+/// The folders that have inputs even if the workspace's manifest does not name them.
+const FOLDERS: &[&str] = &[
+    "tests",
     // release: omit begin
     "staff/hidden",
     "staff/labconfine",
@@ -114,14 +115,14 @@ fn changed(file: &Metadata) -> Option<SystemTime> {
 }
 
 /// The folders with inputs. A course may have added its own, which the workspace's manifest then names.
-fn folders(root: &Path) -> Vec<String> {
+fn folders(root: &Path) -> BTreeSet<String> {
     let manifest = fs::read_to_string(root.join("Cargo.toml")).unwrap_or_default().replace('\'', "\"");
-    let mut folders: Vec<String> = UNNAMED.iter().map(ToString::to_string).collect();
+    let mut folders: BTreeSet<String> = FOLDERS.iter().map(ToString::to_string).collect();
     for entry in fs::read_dir(root).into_iter().flatten().flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         let is_member = || ['"', '/'].iter().any(|end| manifest.contains(&format!("\"{name}{end}")));
         if name != "staff" && entry.path().is_dir() && is_member() {
-            folders.push(name);
+            folders.insert(name);
         }
     }
     folders

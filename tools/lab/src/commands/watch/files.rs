@@ -175,7 +175,6 @@ mod tests {
     #[test]
     fn an_edit_to_a_test_is_a_change_once_the_kit_is_read() {
         let (_folder, kit) = small_kit();
-        write(&kit, "Cargo.toml", "members = ['tests/harness']");
         let mut poller = Poller::new(&kit);
         write(&kit, "tests/raft_2a/rules.rs", "edited");
         poller.next_reading_of_kit = Instant::now();

@@ -135,7 +135,9 @@ impl<'a> Learner<'a> {
             };
             for seeds in named.map_or_else(|| work.saved.seeds(test), |seeds| vec![seeds]) {
                 grade.failures.extend(self.model.failure(&self.tasks, test, seeds));
-                if !grade.failures.is_empty() {
+                if let Some(failure) = grade.failures.last() {
+                    let passed = failure.seed.filter(|&seed| seed > seeds.first);
+                    grade.passed.extend(passed.map(|seed| SeedRange { first: seeds.first, last: seed - 1 }));
                     break;
                 }
                 grade.passed.push(seeds);

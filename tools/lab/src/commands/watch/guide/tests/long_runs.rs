@@ -72,5 +72,6 @@ fn a_rare_failure_is_shown_despite_a_choice_and_is_looked_for_after_each_edit() 
     }
     let last = code(("2b", 2), &["2b::start_appends"]);
     add(&mut guide, &last, TEST, SavedGrade::passing(&last.hash(), 270, 270));
-    assert!(goals(&guide).is_empty() && !guide.text().contains("Unconfirmed"));
+    assert!(goals(&guide).iter().all(|(.., last)| *last == u64::MAX), "no fix is left to confirm");
+    assert!(!guide.text().contains("Unconfirmed"));
 }

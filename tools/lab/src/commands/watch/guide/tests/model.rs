@@ -16,7 +16,7 @@ pub(super) const FILES: [(&str, &str); 3] =
 
 /// The part of lab 3's contract that 3D requires.
 pub(super) const CONTRACT: (&str, &str) =
-    ("labkv/src/lib.rs", "trait Kv { fn swap() { todo!(\"3D: `swap`\") } }");
+    ("labkv/src/lib.rs", "mod server; trait Kv { fn swap() { todo!(\"3D: `swap`\") } }");
 
 /// The stages without `todo!`s, and the code of their first task.
 const DEFINITIONS: [(&str, &str); 3] = [
