@@ -5,6 +5,7 @@ use std::fs::{self, Metadata};
 use std::path::Path;
 use std::time::SystemTime;
 
+use labgrading::kit_files::CATALOG_FILE;
 use labgrading::{bytes_hash, can_be_module};
 
 use crate::kit::{Kit, checksums};
@@ -148,8 +149,11 @@ fn list(root: &Path, folder: &str, paths: &mut Vec<String>) {
 }
 
 fn is_code(path: &str) -> bool {
-    let name = path.rsplit('/').next().unwrap_or(path);
-    can_be_module(name.as_ref()) || name == "Cargo.toml" || path == labgrading::kit_files::CATALOG_FILE
+    path.ends_with("/Cargo.toml") || path == CATALOG_FILE || can_be_module(file_name(path))
+}
+
+fn file_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or(path)
 }
 
 /// Those of the `others` that a lab or a test names, as in `include_str!("cases.txt")`. The kit's own libraries include
@@ -166,7 +170,7 @@ fn included(root: &Path, code: &[String], mut others: Vec<String>) -> Vec<String
     for path in code.iter().filter(|path| can_include(path)) {
         text += &fs::read_to_string(root.join(path)).unwrap_or_default();
     }
-    others.retain(|path| text.contains(&format!("{}\"", path.rsplit('/').next().unwrap_or(path))));
+    others.retain(|path| text.contains(&format!("{}\"", file_name(path))));
     others
 }
 

@@ -24,6 +24,7 @@ pub(crate) use self::version::{Git, Version};
 pub(crate) use self::wording::WayOn;
 use crate::error::Error;
 use crate::kit::choice::Choice;
+use crate::kit::inputs::Inputs;
 use crate::kit::prerequisites::builds_on;
 use crate::kit::{Code, Kit};
 use crate::run::notes::{read_note, write_note};
@@ -122,7 +123,17 @@ impl<'a> Work<'a> {
 
     /// Reads the kit. A grade is current if it matches the files of one of `codes`.
     pub(crate) fn read(catalog: &'a Catalog, kit: &Kit, codes: &[Code]) -> Result<Self, Error> {
-        Work::on(catalog, kit, Version::read(catalog, kit, codes)?)
+        Work::on(catalog, kit, Version::read(catalog, kit, codes, Inputs::read(kit).tests_hash())?)
+    }
+
+    /// Like [`Work::read`], right after a build, which has already hashed the tests.
+    pub(crate) fn after_build(
+        catalog: &'a Catalog,
+        kit: &Kit,
+        code: Code,
+        tests: &str,
+    ) -> Result<Self, Error> {
+        Work::on(catalog, kit, Version::read(catalog, kit, &[code], tests.into())?)
     }
 
     /// Reads the kit's records again, and its files if they have been saved since.

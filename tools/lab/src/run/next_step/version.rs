@@ -9,7 +9,6 @@ use labgrading::{Catalog, Lab, Stage};
 
 use crate::error::Error;
 use crate::kit::applied::{self, hashes};
-use crate::kit::inputs::Inputs;
 use crate::kit::todos::{self, Todo, was_shipped_complete};
 use crate::kit::{Code, Kit, answers, pristine};
 use crate::os::archive::Files;
@@ -64,13 +63,18 @@ impl Git {
 }
 
 impl Version {
-    /// Reads the current files.
-    pub(crate) fn read(catalog: &Catalog, kit: &Kit, codes: &[Code]) -> Result<Version, Error> {
+    /// Reads the current files. `tests` is the hash of the kit's tests.
+    pub(crate) fn read(
+        catalog: &Catalog,
+        kit: &Kit,
+        codes: &[Code],
+        tests: String,
+    ) -> Result<Version, Error> {
         let released = pristine::read(kit.root()).ok();
         let mut version = Version {
             todos: todos::remaining(kit)?,
             answers: answers::stages(kit),
-            tests: Inputs::read(kit).tests_hash(),
+            tests,
             git: Git::read(catalog, kit),
             ..Version::default()
         };
