@@ -12,10 +12,11 @@ use serde::Deserialize;
 
 use super::activity::Activity;
 use super::current::Builder;
-use super::ending::{Ending, compiler_that_ended, shortage_for_compiler};
+use super::ending::{Ending, cannot_run, check_interrupt, compiler_that_ended, shortage_for_compiler};
 use super::record::Record;
 use super::recovery::Mark;
 use super::warnings::{Span, Subject};
+use super::workspace::LIBRARY;
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::os::disk;
@@ -25,9 +26,6 @@ use crate::students::is_students_crate;
 use crate::terminal::progress::Progress;
 use crate::terminal::{self, fitted, interrupt};
 use crate::threads;
-
-/// The package with the kit's stages.
-pub(super) const LIBRARY: &str = "harness-stages";
 
 /// True if the stages do not compile as a library. They are then built again, as programs.
 pub(super) fn is_in_library(error: &Error) -> bool {
@@ -289,18 +287,6 @@ fn run(
     }
     let failed = failure(what, first_error, &located_errors, &cargos_own.join().unwrap_or_default());
     Err(Failed { located_errors, reused, held, ..failed })
-}
-
-/// Fails if the build has been interrupted.
-pub(super) fn check_interrupt() -> Result<(), Error> {
-    match interrupt::requested() {
-        true => Err(Error::Interrupted("interrupted while building; nothing was graded".into())),
-        false => Ok(()),
-    }
-}
-
-pub(super) fn cannot_run(error: std::io::Error) -> Error {
-    Error::of_io(format!("cannot run cargo: {error}"), &error)
 }
 
 /// The result of a successful build.

@@ -1,6 +1,6 @@
 //! The one way to a program with the student's code: a build of exactly the files that are on the disk.
 
-use super::cargo::check_interrupt;
+use super::ending::check_interrupt;
 use super::record::Record;
 use super::recovery;
 use crate::error::Error;

@@ -1,4 +1,4 @@
-//! Finds out why a compiler has ended without an error: from cargo's own message, or by asking the machine.
+//! Finds out why a build has ended without an error: from an interruption, from cargo's own message, or by asking the machine.
 
 use std::fmt::{self, Display};
 use std::sync::Mutex;
@@ -6,7 +6,9 @@ use std::thread;
 
 use labgrading::early_exit::Shortage;
 
+use crate::error::Error;
 use crate::os::process_group;
+use crate::terminal::interrupt;
 use crate::threads;
 
 /// The signals that end a compiler when it exceeds its CPU time limit, and when an allocation fails.
@@ -40,6 +42,18 @@ impl Display for Ending {
             Ending::Silence => f.write_str("exited without an error message"),
         }
     }
+}
+
+/// Fails if the build has been interrupted.
+pub(super) fn check_interrupt() -> Result<(), Error> {
+    match interrupt::requested() {
+        true => Err(Error::Interrupted("interrupted while building; nothing was graded".into())),
+        false => Ok(()),
+    }
+}
+
+pub(super) fn cannot_run(error: std::io::Error) -> Error {
+    Error::of_io(format!("cannot run cargo: {error}"), &error)
 }
 
 /// Finds the package whose compiler died, and how. Cargo prints "could not compile `labraft` (lib)", followed by

@@ -7,7 +7,7 @@ use std::process::Stdio;
 
 use serde::Deserialize;
 
-use super::cargo::{cannot_run, check_interrupt};
+use super::ending::{cannot_run, check_interrupt};
 use crate::error::Error;
 use crate::kit::{Kit, PROFILE};
 use crate::os::process_group::Group;

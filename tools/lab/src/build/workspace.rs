@@ -6,10 +6,13 @@ use std::process::{Command, Stdio};
 
 use serde::Deserialize;
 
-use super::cargo::{LIBRARY, cannot_run, check_interrupt};
+use super::ending::{cannot_run, check_interrupt};
 use crate::error::Error;
 use crate::kit::{Kit, PROFILE};
 use crate::students::labs;
+
+/// The package with the kit's stages.
+pub(super) const LIBRARY: &str = "harness-stages";
 
 /// The package of `cargo lab`. Windows cannot delete a running program, and no program that uses it has a student's code.
 const TOOL: &str = "lab";

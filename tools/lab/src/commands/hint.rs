@@ -6,8 +6,9 @@ use labgrading::{Catalog, Class, Evidence, HintLevels, Hints, Test};
 use labtrace::report::wrap;
 
 use crate::error::Error;
+use crate::kit::hints::hints;
 use crate::kit::prerequisites::includes;
-use crate::kit::{Code, Kit, answers, chapters, hints};
+use crate::kit::{Code, Kit, answers, chapters};
 use crate::run::compile_error;
 use crate::run::next_step::{
     Position, Work, choose, failure, is_general, responsible_task, starts_task, task_of, teaches,

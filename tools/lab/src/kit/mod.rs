@@ -8,6 +8,7 @@ pub(crate) mod chapters;
 pub(crate) mod checksums;
 pub(crate) mod choice;
 pub mod executables;
+pub(crate) mod hints;
 pub mod identity;
 pub(crate) mod inputs;
 mod plan;
@@ -24,11 +25,10 @@ use std::ffi::OsString;
 use std::iter;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::OnceLock;
 
-use labgrading::kit_files::{HINTS_FILE, kit_root, with_remedy};
+use labgrading::kit_files::kit_root;
 use labgrading::text::decode_lossily;
-use labgrading::{Catalog, Hints, Lab, Test, is_of_module, source_hash, sources_under};
+use labgrading::{Catalog, Lab, Test, is_of_module, source_hash, sources_under};
 use laboutput::quoted;
 
 use crate::error::Error;
@@ -148,21 +148,6 @@ pub struct Kit {
     cargo_config: Vec<String>,
     /// True if it builds other people's code, whose compilers need a memory limit.
     pub(crate) has_submissions: bool,
-}
-
-/// The kit's hints, which are parsed on first use.
-pub(crate) fn hints() -> Result<&'static Hints, Error> {
-    static HINTS: OnceLock<Hints> = OnceLock::new();
-    if let Some(hints) = HINTS.get() {
-        return Ok(hints);
-    }
-    let kit = Kit::find()?;
-    let problem = match Hints::load() {
-        Err(why) => why.trim_end().to_owned(),
-        Ok(_) if pristine::has_damaged_hints(&kit) => format!("{HINTS_FILE} is incomplete"),
-        Ok(hints) => return Ok(HINTS.get_or_init(|| hints)),
-    };
-    Err(Error::Kit(with_remedy(kit.root(), problem)))
 }
 
 impl Kit {

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use labgrading::{Catalog, Class, Evidence, Test};
 
-use crate::kit::hints;
+use crate::kit::hints::hints;
 use crate::run::saved_grades::SavedFailure;
 use crate::run::status::{Status, Statuses};
 

@@ -10,7 +10,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use labgrading::{Class, Evidence, Unwritten};
 
 use super::*;
-use crate::kit::hints;
+use crate::kit::hints::hints;
 use crate::run::saved_grades::SavedFailure;
 use crate::show::WatchScreen;
 use crate::students::sample_catalog;
