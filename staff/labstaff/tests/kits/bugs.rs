@@ -173,8 +173,8 @@ fn is_fresh(kit: &Path) -> bool {
         "check",
         "--offline",
         "--package",
-        "harness",
-        "--no-default-features",
+        "harness-stages",
+        "--features=raft",
         "--message-format",
         "json",
     ]);
@@ -182,7 +182,7 @@ fn is_fresh(kit: &Path) -> bool {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let is_library = |line: &&str| {
         line.contains("\"reason\":\"compiler-artifact\"")
-            && line.contains("\"kind\":[\"lib\"],\"crate_types\":[\"lib\"],\"name\":\"harness\"")
+            && line.contains("\"kind\":[\"lib\"],\"crate_types\":[\"lib\"],\"name\":\"harness_stages\"")
     };
     let text = printed(&output);
     let artifact = text.lines().find(is_library).expect("the crate was built").to_owned();
