@@ -99,6 +99,9 @@ pub fn catalog_for(command: Option<&Command>) -> Result<&'static Catalog, Error>
 ///
 /// If the machine refuses a thread.
 pub fn watch_for_interrupts() -> Result<(), Error> {
+    // The handler has the first thread.
+    #[cfg(target_os = "linux")]
+    crate::os::use_one_arena()?;
     interrupt::watch(|| {
         process::kill_all();
         process_group::end();

@@ -13,6 +13,8 @@ pub(crate) mod zip;
 use std::hash::BuildHasher;
 
 pub use self::exec::exec;
+#[cfg(target_os = "linux")]
+pub(crate) use self::exec::use_one_arena;
 
 /// Returns a random token that no other program can guess or print by accident.
 pub fn nonce() -> String {

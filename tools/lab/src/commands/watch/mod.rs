@@ -13,7 +13,6 @@ mod guide;
 mod job;
 mod keys;
 mod long_run;
-mod memory;
 mod round;
 mod scheduler;
 mod session;
@@ -23,6 +22,7 @@ use std::sync::mpsc::{self, Receiver};
 use std::{io, mem, thread};
 
 use labgrading::Catalog;
+use labgrading::early_exit::Shortage;
 
 use self::events::Event;
 use self::guide::Guide;
@@ -36,9 +36,15 @@ use crate::show::{self, WatchBody};
 use crate::terminal::full_screen::FullScreen;
 use crate::terminal::{self, Size, interrupt, put};
 
+/// The memory that the screen, the reports and the threads' stacks may need.
+const MEMORY_BYTES: usize = 64 << 20;
+
 /// Regrades the code after each save, until the user quits. `names` may choose a stage or a test.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[String]) -> Result<u8, Error> {
-    memory::secure()?;
+    // A failed allocation would leave the terminal in raw mode.
+    if let Some(shortage) = Shortage::of_memory(MEMORY_BYTES) {
+        return Err(Error::shortage("`watch` cannot start.", shortage));
+    }
     let named = if names.is_empty() { Vec::new() } else { catalog.select(names)? };
     let (queue, events) = mpsc::channel();
     thread::scope(|scope| {
