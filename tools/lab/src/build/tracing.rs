@@ -72,9 +72,11 @@ pub(super) fn build<'a>(
         return Err(error);
     };
     hinted.iter().try_for_each(|lab| compile_error::forget(kit, &lab.id))?;
-    for package in untraced.iter().filter(|_| builder.log.is_none()) {
-        let text = fitted(&format!("warning: {}", why_untraced(package)), terminal::width());
-        terminal::say(text.trim_end().replacen("warning:", &painted(DULL, "warning:"), 1));
+    if builder.log.is_none() {
+        for package in &untraced {
+            let text = fitted(&format!("warning: {}", why_untraced(package)), terminal::width());
+            terminal::say(text.trim_end().replacen("warning:", &painted(DULL, "warning:"), 1));
+        }
     }
     Ok(Build { programs, in_use: Vec::new(), untraced, warning })
 }
