@@ -298,6 +298,12 @@ pub(super) struct Output {
     pub(super) warning: Option<String>,
 }
 
+/// The path of a binary that a successful build was asked for.
+pub(super) fn program(programs: &BTreeMap<String, PathBuf>, name: &str) -> Result<PathBuf, Error> {
+    let missing = || Error::Kit(format!("cargo did not build the binary {name}"));
+    programs.get(name).cloned().ok_or_else(missing)
+}
+
 /// The outcome of a build, according to cargo's messages.
 #[derive(Default)]
 struct Built {

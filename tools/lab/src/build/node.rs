@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::cargo::{message_format, with_recovery};
+use super::cargo::{message_format, program, with_recovery};
 use super::current;
 use crate::error::Error;
 use crate::kit::{Code, Kit, PROFILE};
@@ -18,11 +18,8 @@ pub(crate) fn build(kit: &Kit, code: Code) -> Result<PathBuf, Error> {
         cargo.args(code.feature.iter().flat_map(|feature| ["--features", feature]));
         cargo
     };
-    let mut output = current::build(kit, None, |builder| {
+    let output = current::build(kit, None, |builder| {
         with_recovery(builder, "a real cluster", command, &[]).map_err(|failed| failed.error)
     })?;
-    output
-        .programs
-        .remove(PROGRAM)
-        .ok_or_else(|| Error::Kit(format!("cargo did not build the binary {PROGRAM}")))
+    program(&output.programs, PROGRAM)
 }

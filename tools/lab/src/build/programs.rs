@@ -3,12 +3,12 @@
 //! The kit's stages are a library, so after an edit Cargo compiles only the student's crates and one small program. A
 //! stage that a course has added is a program of its own.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
 use labgrading::{Lab, Stage};
 
-use super::cargo::{LocatedError, errors_of, is_in_library, message_format};
+use super::cargo::{LocatedError, errors_of, is_in_library, message_format, program};
 use super::current::Builder;
 use super::tracing::{self, Build};
 use crate::error::Error;
@@ -69,11 +69,11 @@ pub(super) fn build(builder: &mut Builder<'_>, stages: &[&Stage], code: Code) ->
         // Cargo also builds a package's other programs.
         built.programs.retain(|name, _| stages.iter().any(|stage| layout.program_of(stage) == name));
         make_runnable(kit, &mut built)?;
-        let program = |stage: &&Stage| match built.programs.get(layout.program_of(stage)) {
-            Some(program) => Ok((stage.id.clone(), program.clone())),
-            None => Err(Error::Kit(format!("cargo did not build the binary {}", layout.program_of(stage)))),
-        };
-        Ok(Build { programs: stages.iter().map(program).collect::<Result<_, _>>()?, ..built })
+        let mut programs = BTreeMap::new();
+        for stage in stages {
+            programs.insert(stage.id.clone(), program(&built.programs, layout.program_of(stage))?);
+        }
+        Ok(Build { programs, ..built })
     })
 }
 

@@ -6,7 +6,7 @@ use std::process::Command;
 use labgrading::scenario::{STAGES, Settings, StageRules};
 use labgrading::{Lab, lab_of};
 
-use super::cargo::{LocatedError, errors_of, message_format};
+use super::cargo::{LocatedError, errors_of, message_format, program};
 use super::current::{self, Builder};
 use super::programs::PACKAGES;
 use super::{check_statically, tracing};
@@ -110,8 +110,7 @@ fn compile(builder: &mut Builder<'_>, code: Code, subject: Subject) -> Result<Pa
     let kit = builder.kit;
     let for_humans = builder.log.is_none();
     let command = |features: &[String]| command(kit, code, subject, features, for_humans);
-    let program = tracing::build(builder, code, subject.labs(), WHAT, command)?.programs.remove(PROGRAM);
-    program.ok_or_else(|| Error::Kit(format!("cargo did not build the binary {PROGRAM}")))
+    program(&tracing::build(builder, code, subject.labs(), WHAT, command)?.programs, PROGRAM)
 }
 
 fn command(kit: &Kit, code: Code, subject: Subject, features: &[String], for_humans: bool) -> Command {

@@ -121,7 +121,7 @@ pub(super) fn grade_and_save(
         ungraded::warn(kit);
     })?;
     let at_start = match code.is_students() {
-        true => Work::after_build(catalog, kit, code, &binaries.tests)?,
+        true => Work::with_tests_hash(catalog, kit, code, &binaries.tests)?,
         false => Work::new(catalog, Version::default(), SavedGrades::default()),
     };
     let seeds = |test: &Test| match seeds {

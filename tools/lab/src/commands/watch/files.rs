@@ -27,7 +27,7 @@ pub(super) struct Snapshot {
     /// The hashes of the labs' source folders and manifests. A change to a manifest can end a compile error, or cause one.
     source: Option<String>,
     /// The hash of all else that decides a grade.
-    tests: String,
+    pub(super) tests: String,
     /// The hash of each graded file, by path. A hash is `None` if the files cannot be read.
     graded: BTreeMap<String, Option<String>>,
 }

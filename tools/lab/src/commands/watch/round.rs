@@ -50,7 +50,7 @@ impl<'a> Round<'a> {
         let mut errors = String::new();
         match self.grade(&mut errors, publish) {
             Ok(()) | Err(Error::Interrupted(_)) => {}
-            // The error may be due to a file that was saved during the build.
+            // The build has compiled newer files than those of this round.
             Err(_) if !self.files.is_current(self.kit) => {}
             Err(error @ (Error::Machine(_) | Error::CompilerEnded { is_certain: false, .. })) => {
                 publish(Update::Failed(format!(

@@ -104,7 +104,7 @@ impl<'scope, 'a> Scheduler<'scope, 'a> {
 
     /// Tells the guide which version is on disk.
     pub(super) fn announce_version(&mut self, guide: &mut Guide<'a>) {
-        match Work::read(self.catalog, self.kit, &[Code::STUDENT]) {
+        match Work::with_tests_hash(self.catalog, self.kit, Code::STUDENT, &self.poller.current().tests) {
             Ok(work) => {
                 self.published = (work.chosen.clone(), work.shown.map(|test| test.id.clone()));
                 guide.save(work);

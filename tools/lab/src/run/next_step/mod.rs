@@ -126,8 +126,8 @@ impl<'a> Work<'a> {
         Work::on(catalog, kit, Version::read(catalog, kit, codes, Inputs::read(kit).tests_hash())?)
     }
 
-    /// Like [`Work::read`], right after a build, which has already hashed the tests.
-    pub(crate) fn after_build(
+    /// Like [`Work::read`], for a caller that has just hashed the tests.
+    pub(crate) fn with_tests_hash(
         catalog: &'a Catalog,
         kit: &Kit,
         code: Code,
