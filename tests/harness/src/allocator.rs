@@ -2,7 +2,7 @@
 
 /// Makes [`labrpc::CachingAllocator`] the program's global allocator, which speeds up its runs and limits their memory.
 ///
-/// A stage must not call this, because its [generated tests](labgrading::write_tests) do.
+/// A stage must not call this, because the tests that `labgrading::write_tests` generates for it do.
 #[macro_export]
 macro_rules! use_caching_allocator {
     () => {
