@@ -8,8 +8,8 @@ use lab::terminal::progress::Progress;
 use labrelease::student_kit::{for_students, without_tests};
 use labworktree::Builds;
 
-/// The only lines that this file omits name the reference's folder.
-const HARMLESS_OMISSION: &str = "tools/labgrading/src/source.rs";
+/// The only lines that these files omit name folders under `staff`.
+const HARMLESS_OMISSIONS: [&str; 2] = ["tools/lab/src/kit/inputs.rs", "tools/labgrading/src/source.rs"];
 
 /// Seeds the build folder of the student kit in `folder`.
 pub(super) fn seed(kit: &Kit, folder: &Path) {
@@ -24,7 +24,7 @@ pub(super) fn seed(kit: &Kit, folder: &Path) {
         else {
             return false;
         };
-        if path == Path::new(HARMLESS_OMISSION) {
+        if HARMLESS_OMISSIONS.map(Path::new).contains(&path) {
             original = for_students(&original).unwrap_or_default();
         }
         original == released || without_tests(path, &original) == released
