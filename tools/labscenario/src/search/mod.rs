@@ -102,7 +102,7 @@ pub enum SearchError {
 }
 
 impl Search {
-    /// Runs the search in worker processes: see [`serve_search`].
+    /// Runs the search in worker processes: see `serve_search`.
     ///
     /// # Errors
     ///
