@@ -16,6 +16,7 @@ const SETTINGS: [&str; 5] =
     [".cargo/config", ".cargo/config.toml", "Cargo.lock", "Cargo.toml", checksums::LIST];
 
 /// The folders that have inputs even if the workspace's manifest does not name them.
+#[rustfmt::skip]
 const FOLDERS: &[&str] = &[
     "tests",
     // release: omit begin
@@ -30,6 +31,7 @@ const TOOLS: [&str; 6] =
     ["experiments", "tests/labtest", "tools/lab", "tools/labplay", "tools/labquiz", "tools/labworktree"];
 
 /// These inputs are not part of the tests.
+#[rustfmt::skip]
 const OUTSIDE_TESTS: &[&str] = &[
     // release: omit begin
     "staff/solutions/",
