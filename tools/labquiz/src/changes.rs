@@ -123,8 +123,7 @@ impl<'a> Changes<'a> {
 
     /// The change as a person would make it, without the other mutants.
     pub fn plain(&self, SmallChange { part, mutant }: &SmallChange) -> Overlay {
-        let text = diff::apply(self.parts[*part].mutated.text_of(mutant), mutant.small_change());
-        [(mutant.file.clone(), text)].into_iter().collect()
+        self.parts[*part].mutated.plain(mutant)
     }
 
     /// The change, as a question shows it.

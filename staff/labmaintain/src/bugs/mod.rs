@@ -39,4 +39,4 @@ pub(crate) use self::grader::Options;
 pub(crate) use self::habits::Habit;
 pub(crate) use self::selection::Selection;
 pub(crate) use self::single::{InPlaceOfReference, build_variant, changed_reference};
-pub(crate) use self::variants::has_probe;
+pub(crate) use self::variants::{has_probe, required_code_of};

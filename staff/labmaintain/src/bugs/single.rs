@@ -20,7 +20,7 @@ use super::habits::Habit;
 use super::patch::Patch;
 use super::steps::{self, STEPS};
 use super::variants::{self, Variant};
-use crate::mutants;
+use crate::mutants::MutantName;
 use crate::profile::Profile;
 
 /// A bug or a variant, for the commands that run one test, scenario or cluster.
@@ -30,10 +30,10 @@ impl InPlaceOfReference<'_> {
     /// Its files, and the option that selects it in replay commands.
     fn resolve(&self, catalog: &Catalog, kit: &Kit) -> Result<(Overlay, String), Error> {
         match self.0 {
-            Implementation::Bug(id) if mutants::number_of(id).is_some() => {
-                Ok((mutants::overlay_of(kit, id)?, replay_suffix(id)))
-            }
             Implementation::Bug(id) => {
+                if let Some(mutant) = MutantName::parse(id) {
+                    return Ok((mutant.overlay(catalog, kit)?, replay_suffix(id)));
+                }
                 let collection = Collection::read(catalog, kit)?;
                 let bug = collection.bug(id)?;
                 Ok((bug.overlay(kit)?, replay_suffix(&bug.id)))

@@ -184,6 +184,14 @@ impl Variant {
     }
 }
 
+/// The files of the variant with this name. Those of the model solution have only the required stages.
+pub(crate) fn required_code_of(catalog: &Catalog, kit: &Kit, name: &str) -> Result<Overlay, Error> {
+    let variant = Variant::named(kit, name)?;
+    let Source::Folder(folder) = &variant.source else { return variant.overlay(kit) };
+    let last = catalog.stages.iter().rfind(|stage| !stage.is_optional).map(|stage| stage.id.as_str());
+    Design::at(kit, folder)?.overlay(kit, last, Sources::new())
+}
+
 /// Runs `tests` on this many seeds. A `sample` selects a later range of seeds, except for the tests that enumerate cases.
 fn grade(
     tests: &[&Test],

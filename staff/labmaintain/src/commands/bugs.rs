@@ -51,6 +51,10 @@ To write or change a patch, give it a header, export it, edit the files, and imp
 condition, a briefly released lock. It lists the mutants that survive the tests, unless \
 staff/bugs/mutants.toml gives a reason. A full run takes over half an hour and writes target/lab/MUTANTS.md.
 
+Name variants after `mutants`, one for each lab, to change their code instead. About 40 mutants then run the required \
+stages in order, and the command prints the first test that catches each. --sample chooses 40 others.
+  cargo lab bugs mutants model_raft model_kv --sample 1
+
 A patch that is malformed, does not apply, or does not compile is reported, and the others are still graded.
 
 Exit codes: 0 all bugs caught and all variants passed; 1 a bug was missed or a variant failed; 2 usage error; \
@@ -67,14 +71,15 @@ const ALL_STAGES: &str = "all";
 #[command(group = ArgGroup::new("editing").conflicts_with("grading"))]
 pub(crate) struct BugsArguments {
     /// Bugs (E01), variants (event_loop, reference, model_raft) or steps (2a-1-voter), or the groups `bugs`,
-    /// `variants` or `steps`; all three by default. Or `mutants`.
+    /// `variants` or `steps`; all three by default. Or `mutants`, and any variants to mutate.
     #[arg(value_name = "ID")]
     names: Vec<String>,
     /// Run seeds 1 to N instead of the default: a bug's own limit, 20 for variants, 3 for steps.
     #[arg(long, group = "grading", value_name = "N", allow_negative_numbers = true, value_parser = parse_count)]
     seeds: Option<u64>,
     /// Run variants on the Nth range of --seeds seeds, counting from 0. Tests that enumerate cases also run seeds 1 to 20.
-    #[arg(long, group = "grading", value_name = "N", requires = "seeds")]
+    /// With `mutants`, take the Nth sample of a variant's mutants.
+    #[arg(long, group = "grading", value_name = "N")]
     sample: Option<u64>,
     /// Grade bugs with these stages or tests (2b,2c, all, or single tests) instead of their own stage, and limit
     /// variants to them.
@@ -144,14 +149,26 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
     let every = arguments.every.map(|of| Shard { number: 1, of: of.get() });
     let shard = arguments.shard.or(every).unwrap_or(Shard::WHOLE);
     if names.iter().any(|name| name.eq_ignore_ascii_case(MUTANTS)) {
+        let mut variants: Vec<&str> = names.iter().map(String::as_str).collect();
+        variants.retain(|name| !name.eq_ignore_ascii_case(MUTANTS));
         let has_value =
             seeds.or(*ranges).is_some() || stage.is_some() || [traces, export, import] != [&None; 3];
-        if names.len() > 1 || has_value || *table || *quick || *reports || *rewrite || *resume || *check {
+        let is_mixed = match variants.is_empty() {
+            true => sample.is_some(),
+            false => shard.of > 1 || !arguments.lab.is_empty(),
+        };
+        if is_mixed || has_value || *table || *quick || *reports || *rewrite || *resume || *check {
             return Err(Error::Usage(
-                "`mutants` accepts no other names, and no options except --shard, --every and --lab".into(),
+                "`mutants` accepts only --shard, --every and --lab,\nor else variants and --sample".into(),
             ));
         }
-        return mutants::run(catalog, kit, &arguments.lab, shard);
+        if variants.is_empty() {
+            return mutants::run(catalog, kit, &arguments.lab, shard);
+        }
+        return mutants::designs::run(catalog, kit, &variants, sample.unwrap_or(0)).map(|()| true);
+    }
+    if sample.is_some() && seeds.is_none() {
+        return Err(Error::Usage("--sample counts ranges of --seeds seeds; add --seeds N".into()));
     }
     let mut selection = Selection::new(catalog, kit, names, shard)?;
     selection.keep_bugs_of(catalog, &arguments.lab)?;

@@ -15,9 +15,9 @@ use lab::terminal::progress::Progress;
 use lab::terminal::put;
 use labgrading::{Catalog, Class, Lab, SeedRange, Test};
 use lablauncher::code::{SOLUTION, reference_of, uses_file};
-use labquiz::mutation::{Kind, Mutant, VARIABLE};
+use labquiz::mutation::{Kind, Mutant, Mutated, VARIABLE};
 use labstaff::class::Shard;
-use labworktree::WorkTree;
+use labworktree::{Overlay, WorkTree};
 
 use super::reference::mutate;
 use super::survivors::{REASONS, Survivors};
@@ -30,7 +30,7 @@ const ROUNDS: [SeedRange; 3] =
     [SeedRange { first: 1, last: 1 }, SeedRange { first: 2, last: 5 }, SeedRange { first: 6, last: 20 }];
 
 /// The seeds over which metrics are checked.
-const ALL: SeedRange = SeedRange { first: 1, last: 20 };
+pub(super) const ALL: SeedRange = SeedRange { first: 1, last: 20 };
 
 /// Grades one shard of the mutants in the given labs (all labs by default) and prints how many were killed. Returns
 /// false if a verdict contradicts the list of known survivors. A full run also writes the table.
@@ -49,13 +49,10 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, lab_ids: &[String], shard: Shard
     let progress = Progress::exclusive("compiling the mutants");
     let is_needed = |test: &&Test| mutated.mutants.iter().any(|mutant| judges(catalog, test, mutant));
     let tests = Vec::from_iter(catalog.tests.iter().filter(is_needed));
-    let compiling =
-        mutated.compiling(mutated.mutants.iter().map(|mutant| mutant.number).collect(), |wanted| {
-            tree.lay_over(&mutated.overlay(tree.files(), wanted, 0))?;
-            build::compile_errors(catalog, tree.kit(), &tests, SOLUTION)
-        })?;
-    let all = mutated.mutants.iter().filter(|mutant| compiling.contains(&mutant.number));
-    let mutants: Vec<&Mutant> = all.skip(shard.number - 1).step_by(shard.of).collect();
+    let wanted = mutated.mutants.iter().map(|mutant| mutant.number).collect();
+    let overlay = |wanted: &BTreeSet<usize>| mutated.overlay(tree.files(), wanted, 0);
+    let compiling = compiling(catalog, &tree, &tests, &mutated, wanted, overlay)?;
+    let mutants: Vec<&Mutant> = compiling.iter().copied().skip(shard.number - 1).step_by(shard.of).collect();
     if mutants.is_empty() {
         return Err(Error::Usage(format!("no mutant is selected; these labs have {}", compiling.len())));
     }
@@ -80,6 +77,22 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, lab_ids: &[String], shard: Shard
         table::write(kit, &results, &survivors)?;
     }
     Ok(results.iter().all(|(mutant, verdict)| surprise(mutant, verdict, &survivors).is_none()))
+}
+
+/// Those of the `wanted` mutants that compile. `overlay` embeds a set of them, and `tree` is left with the result.
+pub(super) fn compiling<'a>(
+    catalog: &Catalog,
+    tree: &WorkTree,
+    tests: &[&Test],
+    mutated: &'a Mutated,
+    wanted: BTreeSet<usize>,
+    overlay: impl Fn(&BTreeSet<usize>) -> Overlay,
+) -> Result<Vec<&'a Mutant>, Error> {
+    let numbers = mutated.compiling(wanted, |wanted| {
+        tree.lay_over(&overlay(wanted))?;
+        build::compile_errors(catalog, tree.kit(), tests, SOLUTION)
+    })?;
+    Ok(mutated.mutants.iter().filter(|mutant| numbers.contains(&mutant.number)).collect())
 }
 
 /// Describes how a verdict contradicts the list of known survivors, if it does.

@@ -1,6 +1,5 @@
 //! The reference with all its mutants embedded, each behind a switch.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use lab::Error;
@@ -8,7 +7,6 @@ use lab::kit::Kit;
 use lab::students::labs;
 use lablauncher::code::{REFERENCE, reference_of};
 use labquiz::mutation::{Guard, Mutated, Operators, Source};
-use labworktree::{Overlay, read_kit};
 
 /// The methods that return a guard for a server's state.
 const LOCKS: &[&str] = &["lock", "lock_in_term"];
@@ -56,21 +54,6 @@ pub(super) fn mutate(kit: &Kit) -> Result<Mutated, Error> {
             .map_err(Error::Kit)?;
     }
     Ok(mutated)
-}
-
-/// The number in a name such as `mutant-17`.
-pub(crate) fn number_of(name: &str) -> Option<usize> {
-    name.strip_prefix("mutant-")?.parse().ok()
-}
-
-/// The reference with a single mutant, which is always enabled.
-pub(crate) fn overlay_of(kit: &Kit, name: &str) -> Result<Overlay, Error> {
-    let mutated = mutate(kit)?;
-    let mutant = mutated.mutants.iter().find(|mutant| Some(mutant.number) == number_of(name));
-    let mutant = mutant.ok_or_else(|| {
-        Error::Usage(format!("there is no {name}; there are mutant-1 to mutant-{}", mutated.mutants.len()))
-    })?;
-    Ok(mutated.overlay(&read_kit(kit, &[])?, &BTreeSet::from([mutant.number]), mutant.number))
 }
 
 /// The function with which a file's mutants release the lock.

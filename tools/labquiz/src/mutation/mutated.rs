@@ -9,6 +9,7 @@ use labworktree::Overlay;
 use super::edits::{Edited, Edits};
 use super::find::{Operators, SKIP_FIELD, find};
 use super::mutant::Mutant;
+use crate::diff;
 
 /// The environment variable that selects the mutant for a test process.
 pub const VARIABLE: &str = "LAB_MUTANT";
@@ -63,6 +64,12 @@ impl Mutated {
     pub(crate) fn text_of(&self, mutant: &Mutant) -> &str {
         let file = self.files.iter().find(|(source, _)| source.path == mutant.file);
         &file.expect("each mutant belongs to a file").0.text
+    }
+
+    /// The file of a [plausible](Operators::Plausible) mutant, changed as a person would change it, without a switch.
+    pub fn plain(&self, mutant: &Mutant) -> Overlay {
+        let text = diff::apply(self.text_of(mutant), mutant.small_change());
+        [(mutant.file.clone(), text)].into_iter().collect()
     }
 
     /// The files with these mutants embedded. A process runs the mutant that its environment selects, or else `default`.
