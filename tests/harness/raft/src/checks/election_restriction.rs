@@ -7,12 +7,15 @@
 //! The check reads the log both when the request arrives and when the vote is sent, because the log may have grown or
 //! been truncated in between. It skips a voter that heard from a leader in between, or that had yet to reply to a
 //! leader's message.
+//!
+//! The check also skips the duplicate of a request that was up to date at first, once that term has a leader. The voter
+//! may have decided on the first copy, and then have crashed or stalled before its reply.
 
 use harness_core::{Incarnation, Violation, rule};
 use raft_types::{EntryId, ServerId, Term};
 
 use super::cluster_state::ClusterState;
-use super::dense_maps::place_of;
+use super::dense_maps::{Recent, place_of};
 use super::raft_event::RaftEvent;
 use crate::entry_id::{NO_ENTRY, last_log_entry, last_sent_entry, up_to_date};
 use crate::message::{RaftReply, RaftRequest};
@@ -24,6 +27,8 @@ pub(super) struct ElectionRestriction {
     /// Delivered leader messages that have no reply yet, by delivery number.
     unanswered: Vec<(Incarnation, u64)>,
     shown: Vec<Shown>,
+    /// The term, the voter and the candidate of each request that was up to date when it arrived.
+    deserving: Recent<(Term, ServerId, ServerId)>,
 }
 
 /// A vote request.
@@ -51,10 +56,15 @@ impl ElectionRestriction {
                 self.asked.retain(|asked| asked.voter != to);
                 self.unanswered.push((to, delivery));
             }
-            RaftEvent::RequestDelivered { to, request: RaftRequest::Vote(_), delivery } => {
+            RaftEvent::RequestDelivered { to, request: RaftRequest::Vote(args), delivery } => {
+                let last = self.last_of(to.server, cluster);
+                let request = (args.term, to.server, args.candidate_id);
                 let is_settled = self.unanswered.iter().all(|(voter, _)| *voter != to);
-                if is_settled {
-                    self.asked.push(Asked { delivery, voter: to, last: self.last_of(to.server, cluster) });
+                let is_decided = self.deserving.contains(request) && cluster.heard_by(to.server) >= args.term;
+                if up_to_date(last_log_entry(args)) >= up_to_date(last) {
+                    self.deserving.add(request);
+                } else if is_settled && !is_decided {
+                    self.asked.push(Asked { delivery, voter: to, last });
                 }
             }
             RaftEvent::ReplyLeft { from, asker, request, reply, delivery } => {

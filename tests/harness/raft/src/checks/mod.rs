@@ -25,6 +25,7 @@ mod log_matching;
 mod raft_event;
 mod read_index;
 mod rejections;
+mod repeated_votes;
 mod replication;
 mod situations;
 mod snapshots;
@@ -52,6 +53,7 @@ pub(crate) use self::information_flow::InformationFlow;
 use self::leader_completeness::LeaderCompleteness;
 pub(crate) use self::raft_event::RaftEvent;
 use self::rejections::RejectionLoops;
+use self::repeated_votes::RepeatedVotes;
 pub(crate) use self::replication::{FutileReplies, Replication};
 pub(crate) use self::situations::Situations;
 use self::snapshots::SnapshotConsistency;
@@ -66,6 +68,7 @@ pub(crate) struct Checks {
     one_leader: OneLeader,
     terms: MonotonicTerms,
     stream: ApplyOrder,
+    repeated_votes: RepeatedVotes,
     /// The checks that inspect messages; `None` for servers with custom messages.
     of_votes: Option<ElectionChecks>,
     of_logs: Option<LogChecks>,
@@ -121,6 +124,7 @@ impl Checks {
             one_leader: OneLeader::default(),
             terms: MonotonicTerms::default(),
             stream: ApplyOrder::default(),
+            repeated_votes: RepeatedVotes::default(),
             of_votes: None,
             of_logs: None,
             of_disks: None,
@@ -193,6 +197,7 @@ impl Checks {
         match seen {
             RaftEvent::RequestLeft { .. } => self.dispatch(seen),
             RaftEvent::RequestDelivered { .. } => self.dispatch(seen),
+            RaftEvent::ReplyLeft { .. } if self.repeated_votes.is_repeat(seen) => Ok(()),
             RaftEvent::ReplyLeft { .. } => self.dispatch(seen),
             RaftEvent::ReplyDelivered { .. } => self.dispatch(seen),
             RaftEvent::Saved { .. } => self.dispatch(seen),

@@ -65,6 +65,26 @@ fn a_vote_for_a_candidate_with_an_outdated_log() {
 }
 
 #[test]
+fn a_repeated_vote_is_no_new_decision() {
+    let request = vote(2, 2, (0, 0));
+    let entry = append(0, 2, (0, 0), &[(2, "a")]);
+    let with_entry = |run: Run| run.elect(0, 2, &[]).send(0, &entry).accept(1, &entry);
+    let logs = || Run::new(Scope::Logs);
+    with_entry(logs().accept(1, &request)).accept(1, &request).passes();
+    // The first reply has not left yet.
+    with_entry(logs().deliver(1, &request)).accept(1, &request).passes();
+    with_entry(logs()).accept(1, &request).violates(rule::UP_TO_DATE_VOTE, "S1 voted in term 2 for S2");
+    logs().accept(1, &request).get_state(1, 3, false).accept(1, &request).passes();
+}
+
+#[test]
+fn a_repeated_acknowledgement_misleads_a_stale_leader() {
+    let request = heartbeat(1, 1);
+    let run = run().accept(0, &request).get_state(0, 2, false);
+    run.accept(0, &request).violates(rule::TERM_NEVER_FALLS, "replied with term 1");
+}
+
+#[test]
 fn a_leader_without_a_committed_entry() {
     let lead = |run: Run| run.send(2, &vote(2, 2, (0, 0))).elect(2, 2, &[]).send(2, &heartbeat(2, 2));
     for scope in [Scope::Logs, Scope::Disk] {

@@ -49,6 +49,12 @@ impl Run {
     }
 
     #[track_caller]
+    pub(super) fn passes(mut self) {
+        assert_eq!(self.violation, None);
+        assert_eq!(self.checks.take_warning(), Ok(()));
+    }
+
+    #[track_caller]
     pub(super) fn warns(mut self, rule: Rule) -> Run {
         assert_eq!(self.checks.take_warning().map_err(|warning| warning.rule), Err(rule));
         self
