@@ -364,6 +364,8 @@ pub(super) fn refused_votes_keep_timer(test: Graded) {
 /// Messages from the current leader reset the election timer even when the logs do not match.
 pub(super) fn rejected_appends_hold_off(test: Graded) {
     test.with_script(3, |script| {
+        // This checkpoint must already pass before the task that compares the logs.
+        script.excuse(rule::CONSISTENCY_CHECK);
         script.check_holds_off(
             rule::MISMATCH_HOLDS_OFF,
             &HeardOften {

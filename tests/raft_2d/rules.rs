@@ -100,10 +100,13 @@ pub(super) fn entries_under_snapshot(test: Graded) {
         }
         script.append_entries(1, append(5, 1, NO_ENTRY, &[1], 0));
         let terms = terms_of(&script.disk());
+        // A server that has rejected the first request lacks entry 6.
+        let (expected, last) =
+            if reply.success { (&[2, 2, 4][..], "4 to 6") } else { (&[2, 2][..], "4 and 5") };
         script.expect(
-            rule::STORED_IS_KEPT,
-            "S0 keeps entries 4 and 5 of term 2",
-            terms.starts_with(&[2, 2]),
+            if terms.len() > expected.len() { rule::OWN_INDEXES } else { rule::STORED_IS_KEPT },
+            format_args!("S0's log still consists of entries {last}, with terms {expected:?}"),
+            terms == expected,
             format_args!("after its snapshot, S0 has entries with terms {terms:?}"),
         );
     });
@@ -145,6 +148,13 @@ pub(super) fn snapshot_is_installed(test: Graded) {
             "S0's disk has the snapshot up to entry 10 of term 2, and an empty log",
             disk.last_included == entry_id(10, 2) && disk.log.is_empty(),
             format_args!("S0's disk has {disk:?}"),
+        );
+        let (term, _) = script.get_state();
+        script.expect(
+            rule::TERM_NEVER_FALLS,
+            "S0 is in term 3, the leader's term, although the snapshot ends with an entry of term 2",
+            term >= 3,
+            format_args!("S0 installed a snapshot from the leader of term 3, and is now in term {term}"),
         );
         // The log continues after the snapshot.
         script.expect(

@@ -53,7 +53,9 @@ pub(super) fn term_is_saved(script: &Script) {
         script.replicate(2, append(term, 2, entry_id(9, 3), &[term], 9));
         "an entry"
     } else {
-        script.install_snapshot(2, snapshot(term, 2, entry_id(12, term)));
+        // The term to keep is the request's, which may be higher than that of the snapshot's last entry.
+        let last_term = if script.world().seed() % 4 == 1 { term } else { 3 };
+        script.install_snapshot(2, snapshot(term, 2, entry_id(12, last_term)));
         script.wait_for_cut(12);
         "a snapshot"
     };

@@ -31,8 +31,11 @@ impl Warnings {
 
     /// True if a run continues after violating `rule`.
     pub(crate) fn tolerates(&self, rule: Rule) -> bool {
-        (rule.is_tolerated(self.tolerates_precautions) && self.enforced != Some(rule))
-            || self.is_excused(rule)
+        (rule.is_tolerated(self.tolerates_precautions) && !self.is_enforced(rule)) || self.is_excused(rule)
+    }
+
+    pub(crate) fn is_enforced(&self, rule: Rule) -> bool {
+        self.enforced == Some(rule)
     }
 
     pub(crate) fn excuse(&self, rule: Rule) {

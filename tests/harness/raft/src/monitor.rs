@@ -19,6 +19,7 @@ use crate::entry_id::entry_id;
 use crate::message::{RaftReply, RaftRequest};
 use crate::ranges::Ranges;
 use crate::saved_voters::record_voters;
+use crate::script::S0;
 
 /// Checks every event of one cluster.
 pub struct Monitor {
@@ -57,22 +58,36 @@ struct Checkers {
     elections: ElectionHistory,
     replication: Replication,
     situations: Option<Situations>,
-    /// True if all servers but S0 are a model. They share state without messages and have no timers, so only `checks`
-    /// apply, and only to S0.
-    has_model: bool,
+    peers: PeerKind,
+}
+
+/// What the servers other than S0 are. Unless they are real, they share state without messages and have no timers. Only
+/// [`Checks`] then apply, and only to S0.
+#[derive(Clone, Copy, PartialEq)]
+enum PeerKind {
+    Real,
+    /// They do only what Raft allows.
+    Model,
+    /// They may do anything.
+    Script,
 }
 
 impl Checkers {
     fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
-        if self.has_model && seen.endpoint().is_some_and(|server| server != 0) {
-            return self.checks.assume(seen);
+        let is_of_peer = seen.endpoint().is_some_and(|server| server != S0);
+        match self.peers {
+            PeerKind::Model if is_of_peer => return self.checks.assume(seen),
+            PeerKind::Script if is_of_peer => return Ok(()),
+            // A harmless violation has an owner, which provokes and judges it.
+            PeerKind::Script => return self.checks.on_event(seen),
+            PeerKind::Real | PeerKind::Model => {}
         }
         self.elections.on_event(self.world.now(), seen);
         self.replication.on_event(seen);
         self.situations.iter_mut().for_each(|situations| situations.on_event(seen));
         // `checks` run first, because their violations are more informative.
         self.checks.on_event(seen)?;
-        if !self.has_model {
+        if self.peers == PeerKind::Real {
             self.information_flow.on_event(seen)?;
         }
         // Last, because the run continues after these violations, and every check must have seen the event.
@@ -89,10 +104,10 @@ impl Checkers {
 impl Monitor {
     /// Creates a monitor for the servers of `context`. The caller must forward those servers' events to it.
     pub fn new(context: &Context) -> Rc<Monitor> {
-        Monitor::with_initial(context, None)
+        Rc::new(Monitor::with_initial(context, None))
     }
 
-    fn with_initial(context: &Context, initial: Option<Configuration>) -> Rc<Monitor> {
+    fn with_initial(context: &Context, initial: Option<Configuration>) -> Monitor {
         let (world, nodes, scope) = (context.world(), context.nodes(), context.scope());
         let checkers = Checkers {
             world: world.clone(),
@@ -104,14 +119,14 @@ impl Monitor {
             elections: ElectionHistory::default(),
             replication: Replication::new(nodes.servers),
             situations: Situations::new(context),
-            has_model: false,
+            peers: PeerKind::Real,
         };
         let costs = RefCell::new(Costs::new(world.clone(), nodes, scope, initial.is_none()));
         let before = Rc::new(Observers::default());
         if let Some(initial) = initial {
             record_voters(context, initial, &before);
         }
-        Rc::new(Monitor {
+        Monitor {
             context: context.clone(),
             initial,
             costs,
@@ -123,7 +138,7 @@ impl Monitor {
             ranges: Ranges::of_cluster(context),
             before,
             after: Observers::default(),
-        })
+        }
     }
 
     /// A monitor for a simulation with a single cluster. It receives all of the simulation's events.
@@ -135,7 +150,7 @@ impl Monitor {
 
     /// Like [`Monitor::install`], for a cluster whose membership starts as `initial` and can change.
     pub fn install_reconfigurable(context: &Context, initial: Configuration) -> Rc<Monitor> {
-        let monitor = Monitor::with_initial(context, Some(initial));
+        let monitor = Rc::new(Monitor::with_initial(context, Some(initial)));
         context.observe(monitor.clone());
         monitor
     }
@@ -152,9 +167,20 @@ impl Monitor {
 
     /// Like [`Monitor::new`], for a model-based test.
     pub(crate) fn for_model(context: &Context, initial: Option<Configuration>) -> Rc<Monitor> {
-        let monitor = Monitor::with_initial(context, initial).for_safety();
-        monitor.inner.borrow_mut().checkers.has_model = true;
+        let monitor = Rc::new(Monitor::with_initial(context, initial)).for_safety();
+        monitor.inner.borrow_mut().checkers.peers = PeerKind::Model;
         monitor
+    }
+
+    /// Like [`Monitor::new`], for S0 among scripted peers. Its violations are [postponed](Context::postpone).
+    pub(crate) fn for_script(context: &Context, is_reconfigurable: bool) -> Rc<Monitor> {
+        let mut monitor = Monitor::with_initial(context, None);
+        monitor.ranges = Ranges::of_script(context);
+        let checkers = &mut monitor.inner.get_mut().checkers;
+        checkers.peers = PeerKind::Script;
+        checkers.checks = Checks::scripted(context.nodes().servers, context.scope(), is_reconfigurable)
+            .tolerant(context.tolerates(rule::SAVED_BEFORE_ANSWER));
+        Rc::new(monitor).for_safety()
     }
 
     /// Records the state of a modelled peer, whose first `kept` entries are unchanged.
@@ -193,7 +219,7 @@ impl Monitor {
         self.after.add(observer);
     }
 
-    /// Disables the checks, for benchmarks.
+    /// Disables all checks, except that of the ranges of numbers.
     pub fn turn_off(&self) {
         self.is_on.set(false);
     }
@@ -368,9 +394,13 @@ impl Monitor {
             return;
         }
         let verdict = check(&mut self.inner.borrow_mut());
-        if let Err(violation) = verdict {
-            self.context.report(violation);
+        let Err(violation) = verdict else { return };
+        if self.inner.borrow().checkers.peers != PeerKind::Script {
+            return self.context.report(violation);
         }
+        // Not every check has seen this event.
+        self.turn_off();
+        self.context.postpone(violation);
     }
 
     fn saved(&self, by: Incarnation, state: &SavedState, kept: usize, blob: Option<&Bytes>) {
@@ -451,7 +481,14 @@ impl Observer for Monitor {
     fn observe(&self, event: &Event<'_>) {
         self.ranges.observe(event);
         self.before.observe(event);
-        self.inner.borrow_mut().checkers.information_flow.follow(event.what);
+        if !self.is_on.get() {
+            return self.after.observe(event);
+        }
+        if let Checkers { peers: PeerKind::Real, information_flow, .. } =
+            &mut self.inner.borrow_mut().checkers
+        {
+            information_flow.follow(event.what);
+        }
         match event.what {
             What::Sent(message) => self.sent(message),
             What::Delivered(message) => {
@@ -484,7 +521,7 @@ impl Observer for Monitor {
             }
             _ => {}
         }
-        if self.is_on.get() && self.checks_costs.get() {
+        if self.checks_costs.get() {
             let verdict = self.costs.borrow_mut().on_event(event);
             verdict.unwrap_or_else(|violation| self.context.report(violation));
         }

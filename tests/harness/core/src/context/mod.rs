@@ -35,6 +35,8 @@ use crate::warnings::Warnings;
 pub(crate) struct Outputs {
     pub(crate) violation: Arc<Mutex<Option<Violation>>>,
     pub(crate) warnings: Warnings,
+    /// See [`Context::postpone`].
+    pub(crate) postponed: Arc<Mutex<Option<Rule>>>,
     pub(crate) metrics: Arc<Mutex<BTreeMap<String, f64>>>,
     pub(crate) probes: Probes,
     pub(crate) faults: FaultSelection,
@@ -61,6 +63,7 @@ impl Outputs {
         Outputs {
             violation: Arc::default(),
             warnings: Warnings::default(),
+            postponed: Arc::default(),
             metrics: Arc::default(),
             probes: Probes::from_environment(),
             faults,
@@ -232,6 +235,20 @@ impl Context {
     /// Ends the run with a violation, unless it is [tolerated](Context::tolerate).
     pub fn report(&self, violation: Violation) {
         self.tolerate(violation).unwrap_or_else(|violation| self.end_run(violation));
+    }
+
+    /// Fails the run with `violation`, but only if nothing else fails it later. The run is then repeated, and ends here.
+    ///
+    /// A script's own checks say best what its checkpoint is about, so the general ones give way to them.
+    #[doc(hidden)]
+    pub fn postpone(&self, violation: Violation) {
+        let warnings = &self.outputs.warnings;
+        if warnings.is_enforced(violation.rule) {
+            self.end_run(violation);
+        }
+        if !warnings.is_excused(violation.rule) {
+            self.outputs.postponed.lock().get_or_insert(violation.rule);
+        }
     }
 
     /// Notes in the trace that the test has verified something.

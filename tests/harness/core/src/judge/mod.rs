@@ -2,7 +2,8 @@
 //!
 //! A test passes if:
 //!
-//! - no seed's run ends with a violation (`run.rs`), and none has a tolerated one of a rule that this test owns;
+//! - no seed's run ends with a violation (`run.rs`), and none has a postponed one, or a tolerated one of a rule that this
+//!   test owns;
 //! - the runs that are repeated come out the same;
 //! - no metric's median exceeds a limit that this test owns, if there are enough seeds to tell (`medians.rs`).
 //!

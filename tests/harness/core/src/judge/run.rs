@@ -77,7 +77,9 @@ pub(crate) struct SeedRun {
     pub(crate) trace: Option<Trace>,
     /// The storm's faults, each with its number.
     pub(crate) faults: Vec<(usize, String)>,
-    /// The rule that the run did not tolerate, although it has an owner.
+    /// The rule of the first [postponed](Context::postpone) violation.
+    postponed: Option<Rule>,
+    /// The rule that ended the run at once, although it has an owner or is postponed at first.
     pub(crate) enforced: Option<Rule>,
     /// True if the run ended while a [`Context::setup`] was under way.
     pub(crate) is_in_setup: bool,
@@ -117,6 +119,7 @@ impl SeedRun {
             cost: 0,
             trace: recorded_so_far(),
             faults: Vec::new(),
+            postponed: None,
             enforced: None,
             is_in_setup: false,
             is_in_races: false,
@@ -179,12 +182,12 @@ pub(crate) fn run_with(run: RunSpec<'_>, mut config: Config) -> SeedRun {
     result.without(muted)
 }
 
-/// Runs a seed to its end. If the only violations were tolerated, but the test owns one of their rules, the result is a
-/// second run that ends at that violation. It also explains more than an exhausted budget does.
+/// Runs a seed to its end. If the run went on after a violation that is postponed, or whose rule the test owns, the
+/// result is a second run that ends at that violation. That run also explains more than an exhausted budget does.
 fn run_to_verdict(run: RunSpec<'_>, config: Config) -> SeedRun {
     let whole = simulate(run, config.clone(), None, Inspection::default());
     let owned = whole.warnings.iter().map(|warning| warning.rule).find(|rule| rule.is_owned_by(run.test));
-    match owned {
+    match owned.or(whole.postponed) {
         Some(rule) if whole.outcome.is_ok() || is_runaway(&whole.outcome) => {
             simulate(run, config, Some(rule), Inspection::default())
         }
@@ -271,6 +274,7 @@ pub(crate) fn simulate(
                 cost,
                 trace,
                 faults,
+                postponed: *outputs.postponed.lock(),
                 enforced,
                 is_in_setup: outputs.setups.load(Ordering::Relaxed) > 0,
                 is_in_races: outputs.is_in_races.load(Ordering::Relaxed),
@@ -289,6 +293,7 @@ pub(crate) fn simulate(
             cost: 0,
             trace: None,
             faults,
+            postponed: None,
             enforced,
             is_in_setup: false,
             is_in_races: false,

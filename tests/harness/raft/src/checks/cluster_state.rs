@@ -22,6 +22,10 @@ pub(crate) struct ClusterState {
     pub(crate) scope: Scope,
     /// False if the servers use custom messages, in which case commits cannot be observed.
     is_readable: bool,
+    /// True if all servers but S0 follow a script. They have no logs, so commits cannot be observed either.
+    is_scripted: bool,
+    /// The highest index that a scripted leader has declared committed, among the entries that it has sent.
+    pub(super) announced_commit: Index,
     /// False once a server has relied on an entry that is not on its disk.
     trusts_disks: bool,
     /// True once a sole voter has committed an unsaved entry. Neither a save nor a message shows such commits.
@@ -103,6 +107,8 @@ impl ClusterState {
             servers,
             scope,
             is_readable: true,
+            is_scripted: false,
+            announced_commit: 0,
             trusts_disks: true,
             has_hidden_commits: false,
             observed: ObservedEntries::default(),
@@ -121,9 +127,14 @@ impl ClusterState {
         ClusterState { is_readable: false, ..ClusterState::new(servers, scope, None) }
     }
 
+    /// Creates the state for S0 among scripted peers.
+    pub(crate) fn scripted(servers: usize, scope: Scope) -> ClusterState {
+        ClusterState { is_scripted: true, ..ClusterState::new(servers, scope, None) }
+    }
+
     /// True if every commit is observed before any server can learn of it.
     pub(crate) fn knows_commits(&self) -> bool {
-        self.is_readable && !self.has_hidden_commits
+        self.is_readable && !self.is_scripted && !self.has_hidden_commits
     }
 
     /// True if the disks show the servers' logs. Otherwise logs and commits are derived from messages.
@@ -201,6 +212,7 @@ impl ClusterState {
             && last.term == args.term
             && !self.has_lapsed(server, last.term)
             && !self.commits.holds(last)
+            && last.index > self.announced_commit
     }
 
     /// Applies an event to the state.
@@ -216,6 +228,16 @@ impl ClusterState {
         if !self.is_readable {
             return self.on_opaque_event(seen);
         }
+        if let RaftEvent::RequestDelivered { to, request, .. } = *seen
+            && request.is_leaders()
+        {
+            let heard = &mut self.heard[to.server];
+            *heard = request.term().max(*heard);
+        }
+        if self.is_scripted {
+            self.on_scripted_event(seen);
+            return Ok(());
+        }
         match *seen {
             RaftEvent::RequestLeft { from, request: RaftRequest::Snapshot(args), .. } => {
                 self.observed.note_leader(args.term, from.server)
@@ -223,11 +245,6 @@ impl ClusterState {
             RaftEvent::RequestLeft { from, request: RaftRequest::Append(args), .. } => {
                 self.entries_left(from, args)?;
                 self.check_leaders_commit(from.server, args)
-            }
-            RaftEvent::RequestDelivered { to, request, .. } if request.is_leaders() => {
-                let heard = &mut self.heard[to.server];
-                *heard = request.term().max(*heard);
-                Ok(())
             }
             RaftEvent::ReplyLeft {
                 from,
@@ -277,6 +294,32 @@ impl ClusterState {
                 Ok(())
             }
             _ => Ok(()),
+        }
+    }
+
+    /// Under a script, tracks only S0's disk, and what its peers claim.
+    fn on_scripted_event(&mut self, seen: &RaftEvent<'_>) {
+        match *seen {
+            // A real candidate would have saved its term.
+            RaftEvent::RequestDelivered { to, request: RaftRequest::Vote(args), .. }
+                if args.candidate_id != to.server =>
+            {
+                if let Some(disk) = self.disks.get_mut(args.candidate_id) {
+                    disk.state.current_term = args.term.max(disk.state.current_term);
+                }
+            }
+            RaftEvent::RequestDelivered { request: RaftRequest::Append(args), .. } => {
+                let announced = args.leader_commit.min(last_sent_entry(args).index);
+                self.announced_commit = announced.max(self.announced_commit);
+            }
+            RaftEvent::RequestDelivered { request: RaftRequest::Snapshot(args), .. } => {
+                self.note_snapshot(args.last_included_index, &args.snapshot);
+                self.announced_commit = args.last_included_index.max(self.announced_commit);
+            }
+            RaftEvent::Saved { by, state, kept, snapshot } if self.scope >= Scope::Disk => {
+                self.disks[by.server].update(state, kept, snapshot);
+            }
+            _ => {}
         }
     }
 

@@ -240,18 +240,7 @@ impl TrueMatch {
                     || self.has_carried(from, previous)
                     || self.covered.get(from).is_some_and(|&covered| covered >= previous.index);
                 if !is_true {
-                    let (server, EntryId { index, term }) = (from.server, previous);
-                    return Err(Violation::new(
-                        rule::CONSISTENCY_CHECK,
-                        format!(
-                            "S{server} rejects the request, because it has no entry {index} of term {term}"
-                        ),
-                        format!(
-                            "S{server} accepted AppendEntries of term {} with preceding entry {index} of \
-                             term {term}",
-                            args.term
-                        ),
-                    ));
+                    return Err(false_match(from.server, args));
                 }
             }
             _ => {}
@@ -280,4 +269,17 @@ impl TrueMatch {
         let of_index = self.carried.get(incarnation).and_then(|carried| carried.get(entry.index - 1));
         of_index.is_some_and(|terms| terms.contains(&entry.term))
     }
+}
+
+/// The violation for a server that has accepted `args` without its preceding entry.
+pub(super) fn false_match(server: ServerId, args: &AppendEntriesArgs) -> Violation {
+    let EntryId { index, term } = previous_entry(args);
+    Violation::new(
+        rule::CONSISTENCY_CHECK,
+        format!("S{server} rejects the request, because it has no entry {index} of term {term}"),
+        format!(
+            "S{server} accepted AppendEntries of term {} with preceding entry {index} of term {term}",
+            args.term
+        ),
+    )
 }

@@ -17,6 +17,7 @@ mod durability;
 mod election_history;
 mod election_restriction;
 mod election_safety;
+mod entry_sources;
 pub(crate) mod entry_terms;
 mod heartbeats;
 mod information_flow;
@@ -48,6 +49,7 @@ use self::durability::{Durability, TrueMatch};
 pub(crate) use self::election_history::ElectionHistory;
 use self::election_restriction::ElectionRestriction;
 use self::election_safety::{JustifiedWin, OneLeader};
+use self::entry_sources::EntrySources;
 pub(crate) use self::heartbeats::Heartbeats;
 pub(crate) use self::information_flow::InformationFlow;
 use self::leader_completeness::LeaderCompleteness;
@@ -84,14 +86,30 @@ pub(crate) struct Checks {
 
 struct ElectionChecks {
     one_vote: OneVote,
-    justified_win: JustifiedWin,
+    /// `None` under a script whose membership can change. The voters then depend on what is committed.
+    justified_win: Option<JustifiedWin>,
 }
 
 struct LogChecks {
     restriction: ElectionRestriction,
-    completeness: LeaderCompleteness,
-    matches: TrueMatch,
     stale_appends: NoStaleAppends,
+    entries: EntryChecks,
+}
+
+/// The checks on which entries a server holds.
+enum EntryChecks {
+    OfCluster { completeness: LeaderCompleteness, matches: TrueMatch },
+    OfScript(EntrySources),
+}
+
+impl LogChecks {
+    fn with(entries: EntryChecks) -> LogChecks {
+        LogChecks {
+            restriction: ElectionRestriction::default(),
+            stale_appends: NoStaleAppends::default(),
+            entries,
+        }
+    }
 }
 
 impl Checks {
@@ -102,18 +120,29 @@ impl Checks {
             cluster: ClusterState::new(servers, scope, initial),
             of_votes: Some(ElectionChecks {
                 one_vote: OneVote::default(),
-                justified_win: JustifiedWin::new(servers),
+                justified_win: Some(JustifiedWin::new(servers)),
             }),
-            of_logs: (scope >= Scope::Logs).then(|| LogChecks {
-                restriction: ElectionRestriction::default(),
-                completeness: LeaderCompleteness::default(),
-                matches: TrueMatch::default(),
-                stale_appends: NoStaleAppends::default(),
+            of_logs: (scope >= Scope::Logs).then(|| {
+                let completeness = LeaderCompleteness::default();
+                LogChecks::with(EntryChecks::OfCluster { completeness, matches: TrueMatch::default() })
             }),
             of_disks: (scope >= Scope::Disk).then(Durability::default),
             of_snapshots: (scope >= Scope::Snapshots).then_some(SnapshotConsistency),
             rejections: (Scope::Logs..Scope::Snapshots).contains(&scope).then(RejectionLoops::default),
             ..Checks::opaque(servers, scope)
+        }
+    }
+
+    /// The checks for S0 among scripted peers. They hold whatever the peers do, and get only S0's events.
+    pub(crate) fn scripted(servers: usize, scope: Scope, is_reconfigurable: bool) -> Checks {
+        let sources = EntrySources::new(servers == 1 || is_reconfigurable);
+        let justified_win = (!is_reconfigurable).then(|| JustifiedWin::new(servers));
+        Checks {
+            cluster: ClusterState::scripted(servers, scope),
+            of_votes: Some(ElectionChecks { one_vote: OneVote::default(), justified_win }),
+            of_logs: (scope >= Scope::Logs).then(|| LogChecks::with(EntryChecks::OfScript(sources))),
+            rejections: None,
+            ..Checks::new(servers, scope, None)
         }
     }
 
@@ -205,8 +234,10 @@ impl Checks {
             _ => self.dispatch(seen),
         }?;
         match &mut self.of_logs {
-            Some(logs) if self.cluster.commits.last() != committed && self.cluster.knows_commits() => {
-                logs.completeness.after_commit(&self.cluster)
+            Some(LogChecks { entries: EntryChecks::OfCluster { completeness, .. }, .. })
+                if self.cluster.commits.last() != committed && self.cluster.knows_commits() =>
+            {
+                completeness.after_commit(&self.cluster)
             }
             _ => Ok(()),
         }
@@ -223,20 +254,30 @@ impl Checks {
             self.warning = Some(violation);
             Ok(())
         };
-        self.one_leader.on_event(seen, self.of_votes.as_ref().map(|checks| &checks.justified_win))?;
+        self.one_leader
+            .on_event(seen, self.of_votes.as_ref().and_then(|checks| checks.justified_win.as_ref()))?;
         self.terms.on_event(seen, cluster).or_else(&mut defer)?;
         self.stream.on_event(seen, cluster)?;
         read_index::on_event(seen, cluster)?;
         if let Some(ElectionChecks { one_vote, justified_win }) = &mut self.of_votes {
             one_vote.on_event(seen, cluster).or_else(&mut defer)?;
-            justified_win.on_event(seen, cluster).or_else(&mut defer)?;
-        }
-        if let Some(LogChecks { restriction, completeness, matches, stale_appends }) = &mut self.of_logs {
-            if cluster.knows_commits() {
-                restriction.on_event(seen, cluster)?;
-                completeness.on_event(seen, cluster)?;
+            if let Some(justified_win) = justified_win {
+                justified_win.on_event(seen, cluster).or_else(&mut defer)?;
             }
-            matches.on_event(seen, cluster)?;
+        }
+        if let Some(LogChecks { restriction, stale_appends, entries }) = &mut self.of_logs {
+            if !cluster.has_hidden_commits {
+                restriction.on_event(seen, cluster)?;
+            }
+            match entries {
+                EntryChecks::OfCluster { completeness, matches } => {
+                    if cluster.knows_commits() {
+                        completeness.on_event(seen, cluster)?;
+                    }
+                    matches.on_event(seen, cluster)?;
+                }
+                EntryChecks::OfScript(sources) => sources.on_event(seen, cluster)?,
+            }
             stale_appends.on_event(seen, cluster)?;
         }
         if let Some(rejections) = &mut self.rejections {

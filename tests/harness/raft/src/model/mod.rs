@@ -25,7 +25,7 @@ use std::time::Duration;
 
 use crate::handle::RaftHandle;
 use harness_core::limits::ANSWER_WITHIN;
-use harness_core::{Context, Deadline, Incarnation, Scope, Violation, node_of};
+use harness_core::{Context, Deadline, Scope, Violation, node_of};
 use labrpc::{
     Effect, Event, Handlers, Kinds, Leg, LinkRule, LinkRuleId, Links, Observer, Purpose, What, World, thread,
 };
@@ -44,7 +44,7 @@ use crate::cluster::stub_service::{self, Services};
 use crate::entry_id::{NO_ENTRY, last_log_entry};
 use crate::monitor::Monitor;
 use crate::own_requests::{OwnRequests, not_judged};
-use crate::script::S0;
+use crate::script::{S0, incarnation};
 use crate::server::{Messages, Server};
 
 /// The delay of the peers' requests. It is fixed, so that removing a step does not reorder the others.
@@ -297,10 +297,6 @@ fn start_peer(world: &World, id: ServerId, peers: &Arc<Mutex<Peers>>) {
             .with(move |args: InstallSnapshotArgs| snapshots.lock().install_snapshot(id, &args))
     });
     assert_eq!(started, Ok(()), "a modelled peer starts immediately");
-}
-
-fn incarnation(world: &World) -> Incarnation {
-    Incarnation { server: S0, number: world.incarnation(node_of(S0)) }
 }
 
 fn exactly(span: Duration) -> std::ops::Range<Duration> {

@@ -8,6 +8,7 @@ use labrpc::thread;
 use raft_types::{ApplyMsg, Bytes, Index};
 
 use super::messages::index_of;
+use crate::monitor::Monitor;
 
 #[derive(Default)]
 pub(super) struct Service {
@@ -20,7 +21,7 @@ pub(super) struct Service {
 
 impl Service {
     /// Handles a message from S0.
-    pub(super) fn take(&self, raft: &RaftHandle, message: ApplyMsg) {
+    pub(super) fn take(&self, raft: &RaftHandle, monitor: &Monitor, message: ApplyMsg) {
         let index = index_of(&message);
         self.applied.borrow_mut().push(message);
         let (slow_at, span) = self.slow_at.get();
@@ -28,7 +29,9 @@ impl Service {
             thread::sleep(span);
         }
         if index == self.snapshot_at.get() {
-            raft.snapshot(index, snapshot_at(index));
+            let snapshot = snapshot_at(index);
+            monitor.snapshotted(None, index, &snapshot);
+            raft.snapshot(index, snapshot);
         }
     }
 }

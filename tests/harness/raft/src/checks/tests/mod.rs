@@ -7,4 +7,5 @@ mod membership;
 mod persistence;
 mod precautions;
 mod run;
+mod scripts;
 mod snapshots;
