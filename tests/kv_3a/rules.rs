@@ -1,8 +1,8 @@
 //! The rules of stage 3A, one checkpoint each, in the order in which students encounter them.
 //!
 //! The first checkpoints run the student's client against scripted servers. The rest run the student's server on a
-//! Raft with scripted peers: see `ServiceScript`. Scripted clients have IDs such as `c1`, and their sequence numbers
-//! start at 1.
+//! Raft with scripted peers: see `ServiceScript`. Scripted clients have IDs such as `c1`, and count their operations
+//! from 1. Their sequence numbers begin where those of the student's client do.
 
 mod log;
 
@@ -232,14 +232,6 @@ pub(super) fn repeated_request_once(test: Graded) {
             "append(\"k\", \"b\") was retried after {OTHER_CLIENTS} other clients had written{later}"
         );
         check_value(script, 3, "ab", &story);
-        // A server need not accept sequence number 0 unless its own client sends it.
-        if script.first_number_of_client() == Some(0) {
-            script.ask(&append_of(0xc3, 0, "k", "c"));
-            let story = "your client's sequence numbers start at 0. S0 executed first writes with \
-                         sequence number 1, and replied Ok to a new client's append(\"k\", \"c\") with \
-                         sequence number 0";
-            check_value(script, 4, "abc", story);
-        }
         // Only the sequence number identifies a duplicate.
         (1..=2).for_each(|number| script.ask(&append_of(0xc6, number, "same", "a")));
         let value = script.ask(&get_of(0xc6, 3, "same"));
@@ -248,7 +240,7 @@ pub(super) fn repeated_request_once(test: Graded) {
             "get(\"same\") returns \"aa\"",
             value == "aa",
             format_args!(
-                "a client appended \"a\" with sequence numbers 1 and 2; now get(\"same\") \
+                "a client appended \"a\" twice, with two sequence numbers; now get(\"same\") \
                  returns {value:?}"
             ),
         );

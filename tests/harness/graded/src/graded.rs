@@ -67,6 +67,7 @@ pub struct Graded {
     /// `None` until it is looked up in the catalogue.
     scope: Option<Scope>,
     missing: Option<Violation>,
+    preparation: Option<fn(&Context)>,
 }
 
 impl Graded {
@@ -82,6 +83,7 @@ impl Graded {
             source: harness_raft::code().source_hash.into(),
             scope: None,
             missing: None,
+            preparation: None,
         }
     }
 
@@ -191,11 +193,11 @@ impl Graded {
     }
 
     fn run(self, servers: Servers, style: Style, body: impl Fn(&Context) + Send + Sync + 'static) {
-        let Graded { test, source, scope, missing } = self;
+        let Graded { test, source, scope, missing, preparation } = self;
         let scope = scope.unwrap_or_else(|| scope_of(&catalog(), &test));
         let scenario = Scenario { servers, style, scope, decoder: DECODER, missing, body: Arc::new(body) };
         let Settings { replay_suffix, confine } = *SETTINGS.get().expect("`harness::link` has run");
-        Entry { test, scenario, source, replay_suffix, confine }.run();
+        Entry { test, scenario, source, replay_suffix, confine, preparation }.run();
     }
 }
 
@@ -221,9 +223,14 @@ impl Graded {
     /// Runs the test on one real service server, on top of a Raft with `servers - 1` scripted peers. The server takes
     /// a snapshot when its log reaches `limit` bytes.
     pub fn with_service_script(self, servers: usize, limit: Option<usize>, body: ServiceScriptBody) {
-        self.run(Servers::Always(servers), Style::ServiceScript, move |context| {
+        self.run_with_scripted_clients(servers, move |context| {
             body(&mut ServiceScript::new(context, KV_SERVICE.make, limit));
         });
+    }
+
+    fn run_with_scripted_clients(self, servers: usize, body: impl Fn(&Context) + Send + Sync + 'static) {
+        let prepared = Graded { preparation: Some(harness_kv::learn_first_number), ..self };
+        prepared.run(Servers::Always(servers), Style::ServiceScript, body);
     }
 
     /// Sends random requests to one real server, moves its state, and compares each reply with a model of the contract.
@@ -237,7 +244,7 @@ impl Graded {
     }
 
     fn with_kv_workload(self, workload: fn() -> KvWorkload) {
-        self.run(Servers::Always(3), Style::ServiceScript, move |context| {
+        self.run_with_scripted_clients(3, move |context| {
             let limit = limit_for(context.world().seed());
             run_service_model(&mut ServiceScript::new(context, KV_SERVICE.make, limit), workload());
         });

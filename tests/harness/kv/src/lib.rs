@@ -30,7 +30,8 @@ pub use self::lock::{Doing, Interruption, LEASE, Program, Programs, Refused, Tur
 #[doc(hidden)]
 pub use self::lock::{LockCall, ScenarioLock};
 pub use self::script::{
-    Answer, ClientScript, RequestCase, Sent, ServiceScript, Tried, append_of, get_of, put_of, swap_of,
+    Answer, ClientScript, RequestCase, Sent, ServiceScript, Tried, append_of, get_of, learn_first_number,
+    put_of, swap_of,
 };
 #[doc(hidden)]
 pub use self::script::{Register, model};

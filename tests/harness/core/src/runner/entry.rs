@@ -6,8 +6,8 @@
 
 use std::io::{self, Write};
 use std::panic;
-use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, LazyLock};
 
 use labgrading::early_exit::Shortage;
 use labgrading::{
@@ -19,6 +19,7 @@ use labtrace::report::Report;
 use parking_lot::Mutex;
 
 use super::grade::grade;
+use crate::context::Context;
 use crate::diagnosis::report::{RunDetails, report};
 use crate::diagnosis::reruns::interrupted_rerun;
 use crate::diagnosis::{Decided, Diagnoser, Explained, Traces, keep_option};
@@ -54,6 +55,8 @@ pub struct Entry {
     pub replay_suffix: &'static str,
     /// Called under `cargo lab` before any student code runs.
     pub confine: fn(),
+    /// A run that precedes the test's own, to learn something about the student's code. Its outcome is ignored.
+    pub preparation: Option<fn(&Context)>,
 }
 
 impl Entry {
@@ -72,8 +75,10 @@ impl Entry {
         let run = RunSpec::new(&self.test, &self.scenario);
         if let Some(request) = &*REQUEST {
             (self.confine)();
+            self.prepare();
             return answer(run, request, &self.source);
         }
+        self.prepare();
         let chosen = SeedRange::from_environment().unwrap_or_else(|why| fail_quietly(&format!("{why}\n")));
         let seeds = chosen.unwrap_or(DEFAULT_SEEDS);
         // Other tests share this process, so no `Debug` code may run in it.
@@ -82,6 +87,13 @@ impl Entry {
         let mut warn = |warning: Warning| eprintln!("warning: seed {}: {}", warning.seed, warning.seen);
         if let Outcome::Failed(failure) = grade(diagnoser, seeds, &mut |_, _| {}, &mut warn).outcome {
             fail_quietly(&failure.report);
+        }
+    }
+
+    fn prepare(&self) {
+        if let Some(body) = self.preparation {
+            let scenario = Scenario { body: Arc::new(body), ..self.scenario.clone() };
+            run_seed(RunSpec::new(&self.test, &scenario), 1);
         }
     }
 }

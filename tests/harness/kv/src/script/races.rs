@@ -13,7 +13,8 @@ use labrpc::Request;
 use raft_types::{Index, InstallSnapshotArgs};
 
 use super::leaders::Majority;
-use super::server::{Sent, ServiceScript, append_of, get_of, put_of};
+use super::requests::{append_of, get_of, put_of};
+use super::server::{Sent, ServiceScript};
 
 /// Each request comes from a new client, because an earlier one may still be waiting.
 const FIRST_CLIENT: u64 = 0x100;

@@ -8,21 +8,21 @@ use std::fmt::Debug;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::handles::{MakeService, make_client};
+use crate::handles::MakeService;
 use harness_core::limits::{
     ANSWER_WITHIN, LET_GO_WITHIN, OPERATION_WITHIN, POLL_INTERVAL, REFUSAL_WITHIN, SCRIPT_POLL,
 };
 use harness_core::{Context, Task, node_of, rule};
 use harness_raft::{Script, heartbeat, snapshot};
-use kv_types::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
-use labrpc::sync::{Arc, Mutex};
+use kv_types::WrongLeader;
 use labrpc::{Disk, Handlers, NodeId, Peer, Request};
 use raft_types::{Bytes, InstallSnapshotArgs, SavedState, Storage, Term};
 
 use super::gate::Gate;
+use super::requests::{number_of, put_of};
 
 /// The retry interval of a scripted client.
-const RETRY_INTERVAL: Duration = Duration::from_millis(20);
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The student's service on S0, with scripted peers and clients.
 pub struct ServiceScript {
@@ -63,6 +63,9 @@ impl ServiceScript {
         });
         context.decode_requests(crate::decoder::decode);
         let raft = Script::new(context, Some(above));
+        if number_of(1) != 1 {
+            context.note_setup(|| format!("sequence numbers begin at {}, like your client's", number_of(1)));
+        }
         let clients = raft.world().add_node("clients");
         let started = raft.world().start(clients, ANSWER_WITHIN, Handlers::new);
         assert_eq!(started, Ok(()), "a node without a server starts immediately");
@@ -155,25 +158,6 @@ impl ServiceScript {
                 REFUSAL_WITHIN.as_millis()
             ),
         );
-    }
-
-    /// The sequence number of the first write of the student's client; `None` if it sends none. The write goes to a
-    /// stub server, so S0 does not see it.
-    pub fn first_number_of_client(&self) -> Option<u64> {
-        let world = self.raft.world();
-        let (stub, first) = (world.add_node("stub"), Arc::new(Mutex::new(None)));
-        let seen = first.clone();
-        let started = world.start(stub, ANSWER_WITHIN, move || {
-            Handlers::new().with(|_: GetArgs| Ok(String::new())).with(move |args: PutAppendArgs| {
-                seen.lock().get_or_insert(args.number);
-                Ok(())
-            })
-        });
-        assert_eq!(started, Ok(()), "a scripted server starts immediately");
-        let servers = (0..3).map(|_| Peer::simulated(stub)).collect();
-        // The client's own checkpoints report an operation that does not return.
-        _ = world.on_named(self.clients, "client", ANSWER_WITHIN, || make_client(servers).append("k", "a"));
-        *first.lock()
     }
 
     /// Blocks S0's apply channel, starting with S0's next restart: Raft commits entries, but the service receives
@@ -284,27 +268,6 @@ impl ServiceScript {
         Storage::new(Disk::simulated(node_of(0))).write(SavedState::default().view(), Some(Bytes::from([])));
         self.raft.restart();
     }
-}
-
-/// Builds a get request.
-pub fn get_of(client: u64, number: u64, key: &str) -> GetArgs {
-    GetArgs { key: key.into(), client: ClientId(client), number }
-}
-
-/// Builds a put request.
-pub fn put_of(client: u64, number: u64, key: &str, value: &str) -> PutAppendArgs {
-    PutAppendArgs { key: key.into(), write: Write::Put(value.into()), client: ClientId(client), number }
-}
-
-/// Builds an append request.
-pub fn append_of(client: u64, number: u64, key: &str, value: &str) -> PutAppendArgs {
-    PutAppendArgs { key: key.into(), write: Write::Append(value.into()), client: ClientId(client), number }
-}
-
-/// Builds a swap request.
-pub fn swap_of(client: u64, number: u64, key: &str, expected: &str, new: &str) -> SwapArgs {
-    let (key, expected, new) = (key.into(), expected.into(), new.into());
-    SwapArgs { key, expected, new, client: ClientId(client), number }
 }
 
 /// A key with which a few requests fill a log.

@@ -3,10 +3,11 @@
 use std::fmt::{self, Debug, Formatter};
 
 use harness_core::node_of;
-use kv_types::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
+use kv_types::{GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
 use labrpc::{Peer, Stream};
 
 use super::{FIRST_GROUP, Group, Model, SequentialClient, Store, Workload, draw_write};
+use crate::script::requests::write_of;
 use crate::{get_of, put_of, swap_of};
 
 const KEYS: [&str; 3] = ["x", "y", "z"];
@@ -126,12 +127,7 @@ impl Operation {
     fn request(&self, id: u64, number: u64, key: &str, store: &Store) -> Request {
         match self {
             Operation::Get => Request::Get(get_of(id, number, key)),
-            Operation::Write(write) => Request::Write(PutAppendArgs {
-                key: key.into(),
-                write: write.clone(),
-                client: ClientId(id),
-                number,
-            }),
+            Operation::Write(write) => Request::Write(write_of(id, number, key, write.clone())),
             Operation::Swap { is_informed, new } => {
                 let expected = if *is_informed { store.value(key) } else { String::new() };
                 Request::Swap(swap_of(id, number, key, &expected, new))
