@@ -156,9 +156,9 @@ pub(super) fn reads_need_majority(test: Graded) {
 }
 
 /// A new leader overwrites the entry that a handler is waiting for. The handler must neither reply Ok nor wait
-/// forever.
+/// forever, whatever the two operations are, and whether or not their keys exist.
 pub(super) fn answers_for_its_own(test: Graded) {
-    test.with_service_script(3, None, log::answers_for_its_own);
+    test.with_service_script(3, None, |script| script.check_displaced_operations(false));
 }
 
 /// An isolated leader fails pending requests. It may serve reads for a while if it has a lease. The server keeps

@@ -98,13 +98,7 @@ pub(super) fn answers_after_commit(test: Graded) {
 /// A new leader overwrites the entry that a handler is waiting for. The handler must not reply Ok.
 pub(super) fn answers_for_its_own(test: Graded) {
     test.with_group_script(None, |script| {
-        let answer = script.displace("request", &new_shard(1), &new_shard(2));
-        script.raft.expect(
-            rule::ANSWERS_FOR_ITS_OWN,
-            "S0 replies WrongLeader, because its entry was overwritten",
-            answer.is_err(),
-            "S0 replied Ok to the Install of shard 2, but a new leader committed another entry at its index",
-        );
+        script.check_displaced(&[RequestCase::any_reply(new_shard(1))], |client| vec![install_by(client)]);
     });
 }
 
@@ -126,6 +120,11 @@ pub(super) fn lone_leader_lets_go(test: Graded) {
     });
 }
 
+/// An Install has no client ID, so two clients need different shards.
+fn install_by(client: u64) -> RequestCase {
+    RequestCase::rejected(new_shard(2 + client as usize % 2))
+}
+
 fn new_shard(shard: ShardId) -> InstallArgs {
     InstallArgs { shard, number: 1, content: Content::default() }
 }
@@ -139,7 +138,8 @@ pub(super) fn new_group_serves_nothing(test: Graded) {
 
 /// A group serves the shard that was installed, and no other.
 ///
-/// A deposed leader serves none. It may reply `NotHere`, because the client then retries.
+/// A deposed leader serves none, whatever the new leader commits at a request's index. It may reply `NotHere`, because
+/// the client then retries.
 pub(super) fn installed_shard_serves(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = GroupScript::serving(script, &[1]);
@@ -173,6 +173,25 @@ pub(super) fn installed_shard_serves(test: Graded) {
             |client| ExecuteArgs { action: Action::Get, ..put_to(1, "", client, 1) },
             |reply| *reply != Outcome::NotHere,
         );
+        check_displaced_operations(&mut group);
+    });
+}
+
+/// Each kind of request loses its index to each kind. The group has the key `k1`, and does not serve shard 4.
+fn check_displaced_operations(group: &mut GroupScript<'_>) {
+    let setup = [RequestCase::any_reply(new_shard(1)), RequestCase::any_reply(put_to(1, "a", 0xc3, 1))];
+    group.start_over();
+    group.check_displaced(&setup, |client| {
+        let case = |key: &str, args| {
+            RequestCase::allowing(ExecuteArgs { key: key.into(), ..args }, |reply| *reply == Outcome::NotHere)
+        };
+        let mut requests = vec![install_by(client), case("k4", put_to(4, "b", client, 1))];
+        for key in ["k1", "missing1"] {
+            requests.push(case(key, append_to(1, "b", client, 1)));
+            requests.push(case(key, put_to(1, "b", client, 1)));
+            requests.push(case(key, ExecuteArgs { action: Action::Get, ..put_to(1, "", client, 1) }));
+        }
+        requests
     });
 }
 

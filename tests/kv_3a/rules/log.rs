@@ -90,13 +90,3 @@ pub(super) fn logged_twice_executed_once(script: &mut ServiceScript) {
     script.check_late_duplicates(rule::EXECUTED_ONCE, &cases);
     check_value(script, 2, "bc", "duplicates of earlier writes arrived before S0 had reapplied its log");
 }
-
-pub(super) fn answers_for_its_own(script: &mut ServiceScript) {
-    let answer = script.displace("put", &put_of(0xc2, 1, "k", "a"), &put_of(0xc1, 1, "k", "b"));
-    script.raft.expect(
-        rule::ANSWERS_FOR_ITS_OWN,
-        "S0 replies WrongLeader to put(\"k\", \"b\"), because its entry was overwritten",
-        answer.is_err(),
-        "S0 replied Ok to put(\"k\", \"b\"), but a new leader committed put(\"k\", \"a\") at its index",
-    );
-}

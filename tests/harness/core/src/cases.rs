@@ -7,7 +7,7 @@ use labgrading::ENUMERATED_PROBE;
 use crate::context::Context;
 
 /// Any this many consecutive seeds cover a space of cases.
-const SEEDS: usize = 20;
+pub const SEEDS: usize = 20;
 
 /// What must last is checked again after this time, and after [`MANY`] entries.
 pub const LONG_TIME: Duration = Duration::from_secs(120);

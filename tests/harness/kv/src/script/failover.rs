@@ -23,10 +23,13 @@ const APPENDED_AFTER: Duration = Duration::from_millis(50);
 
 /// A request, and the replies that it may get. `WrongLeader` is always allowed.
 pub struct RequestCase {
-    text: String,
-    /// Sends the request to S0, and returns the reply if it is not allowed.
-    call: Rc<dyn Fn() -> Option<String>>,
+    pub(super) text: String,
+    /// Sends the request to S0.
+    call: Rc<dyn Fn() -> Option<CaseReply>>,
 }
+
+/// The reply to a [`RequestCase`]. An Ok reply has its text if it is not allowed.
+type CaseReply = Result<Option<String>, WrongLeader>;
 
 impl RequestCase {
     /// A request that may get any Ok reply for which `is_allowed` is true.
@@ -36,8 +39,8 @@ impl RequestCase {
     {
         let text = format!("{args:?}");
         let call = move || {
-            let reply = Peer::simulated(node_of(0)).call(&args)?.ok()?;
-            (!is_allowed(&reply)).then(|| format!("Ok({reply:?})"))
+            let reply = Peer::simulated(node_of(0)).call(&args)?;
+            Some(reply.map(|reply| (!is_allowed(&reply)).then(|| format!("Ok({reply:?})"))))
         };
         RequestCase { text, call: Rc::new(call) }
     }
@@ -95,20 +98,21 @@ impl ServiceScript {
         );
     }
 
-    fn send_cases(&self, cases: &[RequestCase]) -> Vec<Sent<String>> {
-        let send = |case: &RequestCase| {
-            let call = case.call.clone();
-            Task::spawn_polled(self.raft.world(), self.clients, "client", case.text.clone(), move || call())
-        };
-        let sent = cases.iter().map(send).collect();
+    pub(super) fn send_case(&self, case: &RequestCase) -> Sent<CaseReply> {
+        let call = case.call.clone();
+        Task::spawn_polled(self.raft.world(), self.clients, "client", case.text.clone(), move || call())
+    }
+
+    fn send_cases(&self, cases: &[RequestCase]) -> Vec<Sent<CaseReply>> {
+        let sent = cases.iter().map(|case| self.send_case(case)).collect();
         self.raft.sleep(APPENDED_AFTER);
         sent
     }
 
     /// Other checkpoints report a handler that does not return.
-    fn check_cases(&self, sent: &[Sent<String>], rule: Rule, expected: &str, story: &str) {
+    fn check_cases(&self, sent: &[Sent<CaseReply>], rule: Rule, expected: &str, story: &str) {
         self.raft.wait_until(EXPIRED_AFTER, POLL_INTERVAL, || sent.iter().all(Sent::is_over));
-        match sent.iter().find_map(|sent| Some((sent, sent.answer()?))) {
+        match sent.iter().find_map(|sent| Some((sent, sent.answer()?.ok()??))) {
             Some((sent, reply)) => {
                 let seen = format!("S0 replied {reply} to {}, {story}", sent.call);
                 self.expect_of_reply(sent, rule, expected, false, seen);

@@ -35,6 +35,14 @@ impl Majority {
         self.0.lock().1
     }
 
+    pub(super) fn last_index(&self) -> Index {
+        self.0.lock().0.len()
+    }
+
+    pub(super) fn entry(&self, index: Index) -> Option<Entry> {
+        self.0.lock().0.get(index.checked_sub(1)?).cloned()
+    }
+
     /// Makes S1 the leader of a new term, which is returned. S0 gets no votes until the script elects it.
     pub(super) fn take_over(&self, script: &Script) -> Term {
         script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });

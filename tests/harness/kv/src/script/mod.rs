@@ -7,6 +7,7 @@ mod aging;
 mod client;
 mod client_races;
 mod compaction;
+mod displacement;
 mod entries;
 mod failover;
 mod failures;
