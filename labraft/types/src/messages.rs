@@ -19,6 +19,9 @@ pub type Index = usize;
 
 /// Identifies a log entry. If two logs contain an entry with the same index and term, they are identical up
 /// to and including that entry (5.3, Log Matching Property).
+///
+/// `<` and `>` compare the index first, so they do not say which log is more up to date (5.4.1). For that, compare
+/// the pairs `(term, index)`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct EntryId {
     /// The entry's position in the log; 0 for none.

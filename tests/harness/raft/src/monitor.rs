@@ -481,13 +481,13 @@ impl Observer for Monitor {
     fn observe(&self, event: &Event<'_>) {
         self.ranges.observe(event);
         self.before.observe(event);
-        if !self.is_on.get() {
-            return self.after.observe(event);
-        }
         if let Checkers { peers: PeerKind::Real, information_flow, .. } =
             &mut self.inner.borrow_mut().checkers
         {
             information_flow.follow(event.what);
+        }
+        if !self.is_on.get() {
+            return self.after.observe(event);
         }
         match event.what {
             What::Sent(message) => self.sent(message),
