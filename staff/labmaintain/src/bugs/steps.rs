@@ -39,8 +39,9 @@ pub(super) fn outcome(step: &Patch, builder: &Builder<'_>, seeds: Option<u64>) -
     let (tests, must_pass): (Vec<&Test>, Vec<bool>) =
         expectations(step, &builder.catalog.tests)?.into_iter().unzip();
     let goal = Goal::parse(step).map_err(|why| step.error(why))?;
-    // That a test passes without its stage's code is a claim about its default seeds.
-    let last = |test: &Test| if goal.lacks(test) { test.seeds } else { seeds.unwrap_or(STEP_SEEDS) };
+    // That a test fails, or passes without its stage's code, is a claim about its default seeds. A median needs ten.
+    let needs_all = |test: &Test| goal.lacks(test) || !goal.expects(test);
+    let last = |test: &Test| if needs_all(test) { test.seeds } else { seeds.unwrap_or(STEP_SEEDS) };
     let range = |test: &Test| SeedRange { first: 1, last: last(test) };
     let grades = runner::all(&tests, &builder.build(&tests)?.verdicts_only(), range, |_| {})?;
     let unexpected =
