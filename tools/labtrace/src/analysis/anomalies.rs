@@ -119,7 +119,8 @@ impl<'a> Search<'a> {
         let mut is_first_save = false;
         for event in self.events_of(node) {
             match &event.deed {
-                EventKind::Started(_) => (latest, is_first_save) = (None, true),
+                // A save between the two is a test's, which replaces the server's disk.
+                EventKind::Crashed | EventKind::Started(_) => (latest, is_first_save) = (None, true),
                 EventKind::Received { sent } => {
                     latest = request_in(&self.events[*sent]).map(|(_, request)| request);
                 }

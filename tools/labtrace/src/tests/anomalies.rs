@@ -61,6 +61,17 @@ fn a_truncation_is_reported_only_without_a_conflict() {
 }
 
 #[test]
+fn a_disk_that_a_test_wipes_is_no_truncation() {
+    let mut script = Script::new();
+    script.save(1, 0, &[1, 1, 1]);
+    let call = script.send(2, 1, 0, &append(2, &[]));
+    script.writer.request_arrived(Duration::from_millis(3), 1, call, call);
+    script.add(4, 0, EventKind::Crashed);
+    script.save(5, 0, &[]);
+    assert_eq!(script.anomalies(), [""; 0]);
+}
+
+#[test]
 fn stale_requests_are_reported_unless_a_fault_explains_them() {
     let with_fault_at = |ms| {
         let mut script = Script::new();
