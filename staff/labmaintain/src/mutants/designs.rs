@@ -17,7 +17,7 @@ use lablauncher::code::{REFERENCE, SOLUTION, reference_of, uses_file};
 use labquiz::mutation::{Mutant, Mutated, Operators, Source, VARIABLE};
 use labworktree::{Overlay, WorkTree};
 
-use super::grading::{ALL, compiling};
+use super::grading::{ALL, compiling, numbered};
 use crate::{bugs, pool};
 
 /// The size of a sample. A few of its mutants do not compile, and are left out.
@@ -65,7 +65,7 @@ impl Design {
 
     /// The design with one mutant, as a person would have written it.
     pub(super) fn with_mutant(&self, number: usize) -> Result<Overlay, Error> {
-        let mutant = super::numbered(&self.mutated, number)?;
+        let mutant = numbered(&self.mutated, number)?;
         Ok(self.with_files(self.mutated.plain(mutant)))
     }
 

@@ -95,6 +95,14 @@ pub(super) fn compiling<'a>(
     Ok(mutated.mutants.iter().filter(|mutant| numbers.contains(&mutant.number)).collect())
 }
 
+/// The mutant with this number.
+pub(super) fn numbered(mutated: &Mutated, number: usize) -> Result<&Mutant, Error> {
+    let last = mutated.mutants.len();
+    let missing =
+        || Error::Usage(format!("there is no mutant-{number}; there are mutant-1 to mutant-{last}"));
+    mutated.mutants.iter().find(|mutant| mutant.number == number).ok_or_else(missing)
+}
+
 /// Describes how a verdict contradicts the list of known survivors, if it does.
 fn surprise(mutant: &Mutant, verdict: &Verdict, survivors: &Survivors) -> Option<String> {
     match verdict {

@@ -15,10 +15,10 @@ use std::collections::BTreeSet;
 use lab::Error;
 use lab::kit::Kit;
 use labgrading::Catalog;
-use labquiz::mutation::{Mutant, Mutated};
 use labworktree::{Overlay, read_kit};
 
 use self::designs::Design;
+use self::grading::numbered;
 pub(crate) use self::grading::run;
 
 /// What a name such as `mutant-17` or `mutant-17@pure_core,pure_core_kv` says.
@@ -44,11 +44,4 @@ impl<'a> MutantName<'a> {
         let number = numbered(&mutated, self.number)?.number;
         Ok(mutated.overlay(&read_kit(kit, &[])?, &BTreeSet::from([number]), number))
     }
-}
-
-fn numbered(mutated: &Mutated, number: usize) -> Result<&Mutant, Error> {
-    let last = mutated.mutants.len();
-    let missing =
-        || Error::Usage(format!("there is no mutant-{number}; there are mutant-1 to mutant-{last}"));
-    mutated.mutants.iter().find(|mutant| mutant.number == number).ok_or_else(missing)
 }

@@ -19,7 +19,6 @@ use crate::entry_id::entry_id;
 use crate::message::{RaftReply, RaftRequest};
 use crate::ranges::Ranges;
 use crate::saved_voters::record_voters;
-use crate::script::S0;
 
 /// Checks every event of one cluster.
 pub struct Monitor {
@@ -74,7 +73,7 @@ enum PeerKind {
 
 impl Checkers {
     fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
-        let is_of_peer = seen.endpoint().is_some_and(|server| server != S0);
+        let is_of_peer = seen.endpoint().is_some_and(|server| server != 0);
         match self.peers {
             PeerKind::Model if is_of_peer => return self.checks.assume(seen),
             PeerKind::Script if is_of_peer => return Ok(()),

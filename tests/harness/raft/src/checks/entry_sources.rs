@@ -16,7 +16,6 @@ use super::durability::false_match;
 use super::raft_event::RaftEvent;
 use crate::entry_id::{entry_id, previous_entry};
 use crate::message::RaftRequest;
-use crate::script::S0;
 
 #[derive(Default)]
 pub(super) struct EntrySources {
@@ -129,7 +128,7 @@ impl EntrySources {
         if self.may_hold(previous) || previous.index <= cluster.announced_commit {
             return Ok(());
         }
-        Err(false_match(S0, args))
+        Err(false_match(0, args))
     }
 
     fn check_applied(&self, index: Index, command: &Command) -> Result<(), Violation> {
