@@ -6,7 +6,6 @@
 mod bugs;
 mod commands;
 mod journal;
-mod mutants;
 mod pool;
 mod profile;
 

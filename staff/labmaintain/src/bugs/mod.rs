@@ -5,6 +5,7 @@
 //!   It must also fail after a harmless substitution (`habits.rs`).
 //! - A variant (`variants.rs`) is an alternative correct design, and must pass.
 //! - A step (`steps.rs`) is an unfinished reference, and must pass exactly the checkpoints up to its task.
+//! - A mutant (`mutants/`) is a small, generated change to the reference or to a variant.
 //!
 //! Each is a patch (`patch/`) or a folder (`design.rs`) that is applied to a work tree and graded like a submission.
 //! `selection.rs` picks them, `batch.rs` schedules them, `bundle/` lets them share a build, and `grader.rs`
@@ -22,6 +23,7 @@ mod flaws;
 mod golden;
 mod grader;
 mod habits;
+pub(crate) mod mutants;
 mod outcome;
 mod patch;
 mod ranges;
@@ -39,4 +41,4 @@ pub(crate) use self::grader::Options;
 pub(crate) use self::habits::Habit;
 pub(crate) use self::selection::Selection;
 pub(crate) use self::single::{InPlaceOfReference, build_variant, changed_reference};
-pub(crate) use self::variants::{has_probe, required_code_of};
+pub(crate) use self::variants::has_probe;

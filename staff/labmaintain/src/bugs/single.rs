@@ -17,10 +17,10 @@ use labworktree::{Overlay, WorkTree};
 use super::builder::Builder;
 use super::collection::{Collection, replay_suffix};
 use super::habits::Habit;
+use super::mutants::MutantName;
 use super::patch::Patch;
 use super::steps::{self, STEPS};
 use super::variants::{self, Variant};
-use crate::mutants::MutantName;
 use crate::profile::Profile;
 
 /// A bug or a variant, for the commands that run one test, scenario or cluster.

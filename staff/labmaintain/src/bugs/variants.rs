@@ -185,7 +185,7 @@ impl Variant {
 }
 
 /// The files of the variant with this name. Those of the model solution have only the required stages.
-pub(crate) fn required_code_of(catalog: &Catalog, kit: &Kit, name: &str) -> Result<Overlay, Error> {
+pub(super) fn required_code_of(catalog: &Catalog, kit: &Kit, name: &str) -> Result<Overlay, Error> {
     let variant = Variant::named(kit, name)?;
     let Source::Folder(folder) = &variant.source else { return variant.overlay(kit) };
     let last = catalog.stages.iter().rfind(|stage| !stage.is_optional).map(|stage| stage.id.as_str());

@@ -11,8 +11,7 @@ use lab::os::output::check_folder;
 use labgrading::Catalog;
 use labstaff::class::Shard;
 
-use crate::bugs::{self, Habit, Options, Selection};
-use crate::mutants;
+use crate::bugs::{self, Habit, Options, Selection, mutants};
 
 /// The text of `cargo lab bugs --help`.
 pub(crate) const HELP: &str = "\

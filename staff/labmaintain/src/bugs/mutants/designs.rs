@@ -18,7 +18,8 @@ use labquiz::mutation::{Mutant, Mutated, Operators, Source, VARIABLE};
 use labworktree::{Overlay, WorkTree};
 
 use super::grading::{ALL, compiling, numbered};
-use crate::{bugs, pool};
+use crate::bugs::variants::required_code_of;
+use crate::pool;
 
 /// The size of a sample. A few of its mutants do not compile, and are left out.
 const SAMPLE: usize = 42;
@@ -34,7 +35,7 @@ impl Design {
     pub(super) fn read(catalog: &Catalog, kit: &Kit, names: &[&str]) -> Result<Design, Error> {
         let mut original = Overlay::default();
         for name in names {
-            let overlay = bugs::required_code_of(catalog, kit, name)?;
+            let overlay = required_code_of(catalog, kit, name)?;
             if overlay.files.is_empty() || overlay.files.iter().any(|(path, _)| original.hides(path)) {
                 return Err(Error::Usage(format!(
                     "{name} has no files of its own here; name one variant for each lab,\n\
