@@ -1,6 +1,6 @@
 //! The commands of `cargo lab` that maintain the kit, on top of all others. `labstaff` builds and starts this program.
 //!
-//! Start with `commands/`, which has one module per command. `bugs/` and `mutants/` grade code that is overlaid on a copy of
+//! Start with `commands/`, which has one module per command. `bugs/` grades code that is overlaid on a copy of
 //! the kit (`labworktree`).
 
 mod bugs;
