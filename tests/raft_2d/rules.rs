@@ -101,11 +101,10 @@ pub(super) fn entries_under_snapshot(test: Graded) {
         script.append_entries(1, append(5, 1, NO_ENTRY, &[1], 0));
         let terms = terms_of(&script.disk());
         // A server that has rejected the first request lacks entry 6.
-        let (expected, last) =
-            if reply.success { (&[2, 2, 4][..], "4 to 6") } else { (&[2, 2][..], "4 and 5") };
+        let expected = if reply.success { vec![2, 2, 4] } else { vec![2, 2] };
         script.expect(
             if terms.len() > expected.len() { rule::OWN_INDEXES } else { rule::STORED_IS_KEPT },
-            format_args!("S0's log still consists of entries {last}, with terms {expected:?}"),
+            format_args!("after its snapshot, S0 still has entries with terms {expected:?}"),
             terms == expected,
             format_args!("after its snapshot, S0 has entries with terms {terms:?}"),
         );

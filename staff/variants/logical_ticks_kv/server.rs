@@ -20,7 +20,7 @@ use crate::{
 
 /// Raft does not announce a new term, so the server has to ask.
 const TERM_POLL: Duration = Duration::from_millis(50);
-/// A leader that is cut off never sees the term change, and must still let its clients go.
+/// A leader that is cut off never sees the term change, and must still reply to its clients.
 const MAX_WAIT: Duration = Duration::from_millis(500);
 
 /// A client and its sequence number.

@@ -124,7 +124,8 @@ impl Raft {
             }
             drop(core);
             for id in self.others() {
-                let (raft, args) = (self.clone(), args.clone());
+                let raft = self.clone();
+                let args = args.clone();
                 thread::spawn(move || {
                     let Some(reply) = raft.peers[id].call(&args) else { return };
                     if raft.with_core(|core| core.on_vote(id, &reply)) {

@@ -68,7 +68,9 @@ enum PeerKind {
     /// They do only what Raft allows.
     Model,
     /// They may do anything.
-    Script,
+    Script {
+        is_reconfigurable: bool,
+    },
 }
 
 impl Checkers {
@@ -76,9 +78,9 @@ impl Checkers {
         let is_of_peer = seen.endpoint().is_some_and(|server| server != 0);
         match self.peers {
             PeerKind::Model if is_of_peer => return self.checks.assume(seen),
-            PeerKind::Script if is_of_peer => return Ok(()),
+            PeerKind::Script { .. } if is_of_peer => return Ok(()),
             // A harmless violation has an owner, which provokes and judges it.
-            PeerKind::Script => return self.checks.on_event(seen),
+            PeerKind::Script { .. } => return self.checks.on_event(seen),
             PeerKind::Real | PeerKind::Model => {}
         }
         self.elections.on_event(self.world.now(), seen);
@@ -103,29 +105,36 @@ impl Checkers {
 impl Monitor {
     /// Creates a monitor for the servers of `context`. The caller must forward those servers' events to it.
     pub fn new(context: &Context) -> Rc<Monitor> {
-        Rc::new(Monitor::with_initial(context, None))
+        Monitor::among(context, None, PeerKind::Real)
     }
 
-    fn with_initial(context: &Context, initial: Option<Configuration>) -> Monitor {
+    fn among(context: &Context, initial: Option<Configuration>, peers: PeerKind) -> Rc<Monitor> {
         let (world, nodes, scope) = (context.world(), context.nodes(), context.scope());
+        let (checks, ranges) = match peers {
+            PeerKind::Script { is_reconfigurable } => {
+                (Checks::scripted(nodes.servers, scope, is_reconfigurable), Ranges::of_script(context))
+            }
+            PeerKind::Real | PeerKind::Model => {
+                (Checks::new(nodes.servers, scope, initial), Ranges::of_cluster(context))
+            }
+        };
         let checkers = Checkers {
             world: world.clone(),
-            checks: Checks::new(nodes.servers, scope, initial)
-                .tolerant(context.tolerates(rule::SAVED_BEFORE_ANSWER)),
+            checks: checks.tolerant(context.tolerates(rule::SAVED_BEFORE_ANSWER)),
             information_flow: InformationFlow::new(nodes, scope, initial),
             hints: (scope >= Scope::Logs).then(|| HintInRange::new(nodes.servers)),
             heartbeats: Some(Heartbeats::new(world.clone(), nodes, scope)),
             elections: ElectionHistory::default(),
             replication: Replication::new(nodes.servers),
             situations: Situations::new(context),
-            peers: PeerKind::Real,
+            peers,
         };
         let costs = RefCell::new(Costs::new(world.clone(), nodes, scope, initial.is_none()));
         let before = Rc::new(Observers::default());
         if let Some(initial) = initial {
             record_voters(context, initial, &before);
         }
-        Monitor {
+        Rc::new(Monitor {
             context: context.clone(),
             initial,
             costs,
@@ -134,10 +143,10 @@ impl Monitor {
             is_on: Cell::new(true),
             checks_costs: Cell::new(true),
             started: Cell::default(),
-            ranges: Ranges::of_cluster(context),
+            ranges,
             before,
             after: Observers::default(),
-        }
+        })
     }
 
     /// A monitor for a simulation with a single cluster. It receives all of the simulation's events.
@@ -149,7 +158,7 @@ impl Monitor {
 
     /// Like [`Monitor::install`], for a cluster whose membership starts as `initial` and can change.
     pub fn install_reconfigurable(context: &Context, initial: Configuration) -> Rc<Monitor> {
-        let monitor = Rc::new(Monitor::with_initial(context, Some(initial)));
+        let monitor = Monitor::among(context, Some(initial), PeerKind::Real);
         context.observe(monitor.clone());
         monitor
     }
@@ -166,20 +175,12 @@ impl Monitor {
 
     /// Like [`Monitor::new`], for a model-based test.
     pub(crate) fn for_model(context: &Context, initial: Option<Configuration>) -> Rc<Monitor> {
-        let monitor = Rc::new(Monitor::with_initial(context, initial)).for_safety();
-        monitor.inner.borrow_mut().checkers.peers = PeerKind::Model;
-        monitor
+        Monitor::among(context, initial, PeerKind::Model).for_safety()
     }
 
     /// Like [`Monitor::new`], for S0 among scripted peers. Its violations are [postponed](Context::postpone).
     pub(crate) fn for_script(context: &Context, is_reconfigurable: bool) -> Rc<Monitor> {
-        let mut monitor = Monitor::with_initial(context, None);
-        monitor.ranges = Ranges::of_script(context);
-        let checkers = &mut monitor.inner.get_mut().checkers;
-        checkers.peers = PeerKind::Script;
-        checkers.checks = Checks::scripted(context.nodes().servers, context.scope(), is_reconfigurable)
-            .tolerant(context.tolerates(rule::SAVED_BEFORE_ANSWER));
-        Rc::new(monitor).for_safety()
+        Monitor::among(context, None, PeerKind::Script { is_reconfigurable }).for_safety()
     }
 
     /// Records the state of a modelled peer, whose first `kept` entries are unchanged.
@@ -394,7 +395,7 @@ impl Monitor {
         }
         let verdict = check(&mut self.inner.borrow_mut());
         let Err(violation) = verdict else { return };
-        if self.inner.borrow().checkers.peers != PeerKind::Script {
+        if !matches!(self.inner.borrow().checkers.peers, PeerKind::Script { .. }) {
             return self.context.report(violation);
         }
         // Not every check has seen this event.

@@ -25,14 +25,14 @@ use crate::pool;
 const SAMPLE: usize = 42;
 
 /// Some variants, with all their mutants.
-pub(super) struct Design {
+pub(super) struct MutatedDesign {
     /// Their files, without a mutant.
     original: Overlay,
     mutated: Mutated,
 }
 
-impl Design {
-    pub(super) fn read(catalog: &Catalog, kit: &Kit, names: &[&str]) -> Result<Design, Error> {
+impl MutatedDesign {
+    pub(super) fn read(catalog: &Catalog, kit: &Kit, names: &[&str]) -> Result<MutatedDesign, Error> {
         let mut original = Overlay::default();
         for name in names {
             let overlay = required_code_of(catalog, kit, name)?;
@@ -48,9 +48,10 @@ impl Design {
         let required = catalog.select(&[])?;
         let mut mutated = Mutated::default();
         for (path, content) in &original.files {
-            let lab = labs().iter().find(|lab| path.starts_with(reference_of(lab)));
-            let is_run = required.iter().any(|test| uses_file(catalog, test, path));
-            let Some(lab) = lab.filter(|_| is_run) else { continue };
+            if !required.iter().any(|test| uses_file(catalog, test, path)) {
+                continue;
+            }
+            let Some(lab) = labs().iter().find(|lab| path.starts_with(reference_of(lab))) else { continue };
             let source = Source {
                 lab,
                 path: path.clone(),
@@ -61,7 +62,7 @@ impl Design {
             };
             mutated.add(source).map_err(Error::Kit)?;
         }
-        Ok(Design { original, mutated })
+        Ok(MutatedDesign { original, mutated })
     }
 
     /// The design with one mutant, as a person would have written it.
@@ -95,7 +96,7 @@ impl Design {
 
 /// Grades a sample of the mutants of the variants with these names, and prints the first test that catches each.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[&str], sample: u64) -> Result<(), Error> {
-    let design = Design::read(catalog, kit, names)?;
+    let design = MutatedDesign::read(catalog, kit, names)?;
     let wanted = design.sample(sample)?;
     let mut tests = catalog.select(&[])?;
     let tree = WorkTree::of(kit, &[])?;
@@ -157,8 +158,8 @@ fn first_to_fail<'a>(tests: &[&'a Test], binaries: &Binaries) -> Result<Option<&
 mod tests {
     use super::*;
 
-    fn design(names: &[&str]) -> Result<Design, Error> {
-        Design::read(&Catalog::load().unwrap(), &Kit::find().unwrap(), names)
+    fn design(names: &[&str]) -> Result<MutatedDesign, Error> {
+        MutatedDesign::read(&Catalog::load().unwrap(), &Kit::find().unwrap(), names)
     }
 
     #[test]

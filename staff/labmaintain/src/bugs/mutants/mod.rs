@@ -17,7 +17,7 @@ use lab::kit::Kit;
 use labgrading::Catalog;
 use labworktree::{Overlay, read_kit};
 
-use self::designs::Design;
+use self::designs::MutatedDesign;
 use self::grading::numbered;
 pub(crate) use self::grading::run;
 
@@ -38,7 +38,7 @@ impl<'a> MutantName<'a> {
     /// The files with this mutant, which is always enabled.
     pub(crate) fn overlay(&self, catalog: &Catalog, kit: &Kit) -> Result<Overlay, Error> {
         if !self.variants.is_empty() {
-            return Design::read(catalog, kit, &self.variants)?.with_mutant(self.number);
+            return MutatedDesign::read(catalog, kit, &self.variants)?.with_mutant(self.number);
         }
         let mutated = reference::mutate(kit)?;
         let number = numbered(&mutated, self.number)?.number;

@@ -11,6 +11,8 @@
 //! The check also skips the duplicate of a request that was up to date at first, once that term has a leader. The voter
 //! may have decided on the first copy, and then have crashed or stalled before its reply.
 
+use std::cmp::min_by_key;
+
 use harness_core::{Incarnation, Violation, rule};
 use raft_types::{EntryId, ServerId, Term};
 
@@ -31,7 +33,7 @@ pub(super) struct ElectionRestriction {
     deserving: Recent<(Term, ServerId, ServerId)>,
 }
 
-/// A vote request.
+/// A vote request whose candidate was behind the voter when the request arrived.
 struct Asked {
     delivery: u64,
     voter: Incarnation,
@@ -124,10 +126,10 @@ impl ElectionRestriction {
             return Ok(());
         };
         let now = self.last_of(voter.server, cluster);
-        let ours = if up_to_date(now) < up_to_date(at_delivery) { now } else { at_delivery };
-        if up_to_date(last_log_entry(args)) >= up_to_date(ours) {
+        if up_to_date(last_log_entry(args)) >= up_to_date(now) {
             return Ok(());
         }
+        let ours = min_by_key(at_delivery, now, |&last| up_to_date(last));
         Err(Violation::new(
             rule::UP_TO_DATE_VOTE,
             format!(
