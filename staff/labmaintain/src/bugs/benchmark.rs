@@ -10,7 +10,7 @@ use lab::run::runner;
 use lab::terminal::put;
 use labgrading::{SeedRange, Usage};
 use labstaff::stderr::say;
-use labtrace::report::{Layout, SectionKind};
+use labtrace::report::{Layout, SectionKind, ShownCode};
 
 use super::builder::Builder;
 use super::collection::Bug;
@@ -41,10 +41,11 @@ impl Measurement {
         let mut sections = grade.report().unwrap_or_default();
         let report = builder.render(&mut sections, Layout::File);
         let unpatched = bug.unpatched(builder.kit)?;
-        let is_patched = sections.shown_statements(golden::LAYOUT).iter().any(|(file, lines)| {
-            let [before, after] = [&unpatched, builder.overlay].map(|files| builder.source(files, file));
-            patched_lines(&before, &after).any(|line| lines.contains(&line))
-        });
+        let is_patched =
+            sections.shown_statements(golden::LAYOUT).iter().any(|ShownCode { file, lines, .. }| {
+                let [before, after] = [&unpatched, builder.overlay].map(|files| builder.source(files, file));
+                patched_lines(&before, &after).any(|line| lines.contains(&line))
+            });
         let flaw = match grade.trace().map(|trace| trace.open()) {
             _ if grade.class() != Some(caught.class) => Some("its class has changed".into()),
             _ if sections.rule.as_deref() == Some("REPEATABLE") => {

@@ -6,6 +6,8 @@ use labtrace::report::{Layout, Report, Row, SectionKind};
 use labtrace::requests::message_name;
 use labtrace::variables::is_balanced;
 
+use super::claims::Claims;
+
 /// The labels of the sections, in the order in which a reader must meet them. The first two are in every report.
 const LABELS: &str = "checked expected steps follower wake-up copy time stalled code state setup stack threads context \
                       faults events proof compare shards groups servers output warning note replay debug";
@@ -20,11 +22,13 @@ pub(super) fn flaw(trace: &TraceFile) -> Option<String> {
         return Some(flaw);
     }
     let rows = |kind| report.section(kind).map_or(&[][..], |section| &section.rows);
-    let node = diagnosis.nodes[0];
-    let lists_threads =
-        matches!(rows(SectionKind::Threads), [Row::Detail(first), ..] if first.node == Some(node));
-    if diagnosis.is_timeout && !lists_threads {
+    if let Some(&node) = diagnosis.nodes.first().filter(|_| diagnosis.is_timeout)
+        && !matches!(rows(SectionKind::Threads), [Row::Detail(first), ..] if first.node == Some(node))
+    {
         return Some(format!("it says nothing about the threads of {}", trace.names[node]));
+    }
+    if let Some(claim) = (Claims { trace, verdict, diagnosis, report }).unsupported() {
+        return Some(claim);
     }
     let (events, is_late) = (trace.rows(), |at| labtrace::micros(at) > verdict.at_us);
     if let Some((_, text)) = verdict.told.iter().find(|(index, _)| is_late(events[*index].at)) {

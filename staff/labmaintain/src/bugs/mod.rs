@@ -1,7 +1,7 @@
 //! Validates the tests against incorrect implementations that they must catch, and correct ones that they must pass.
 //!
 //! - A bug (`collection.rs`) must fail. `detection.rs` and `ranges.rs` grade it, and `table.rs` records the result.
-//!   `benchmark.rs` measures its report, `flaws.rs` checks it, and `golden.rs` keeps some reports whole.
+//!   `benchmark.rs` measures its report, `flaws.rs` and `claims.rs` check it, and `golden.rs` keeps some reports whole.
 //!   It must also fail after a harmless substitution (`habits.rs`).
 //! - A variant (`variants.rs`) is an alternative correct design, and must pass.
 //! - A step (`steps.rs`) is an unfinished reference, and must pass exactly the checkpoints up to its task.
@@ -15,6 +15,7 @@ mod batch;
 mod benchmark;
 mod builder;
 mod bundle;
+mod claims;
 mod collection;
 mod design;
 mod detection;

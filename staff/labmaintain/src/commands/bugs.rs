@@ -96,7 +96,8 @@ pub(crate) struct BugsArguments {
     /// Run the recorded test first, even for bugs that you name, and check only the pinned reports.
     #[arg(long, group = "grading", conflicts_with_all = ["table", "stage", "ranges", "traces"])]
     quick: bool,
-    /// Only write target/lab/REPORTS.md, from the test in each bug's `report` header.
+    /// Only write target/lab/REPORTS.md, from the test in each bug's `report` header. With `mutants`, measure the
+    /// reports of a variant's mutants.
     #[arg(long, group = "grading", conflicts_with_all = ["seeds", "table", "quick", "stage", "ranges", "traces"])]
     reports: bool,
     /// Rewrite the golden reports. A bug that you name gets one, if it has a `report` header.
@@ -153,18 +154,18 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
         let has_value =
             seeds.or(*ranges).is_some() || stage.is_some() || [traces, export, import] != [&None; 3];
         let is_mixed = match variants.is_empty() {
-            true => sample.is_some(),
+            true => sample.is_some() || *reports,
             false => shard.of > 1 || !arguments.lab.is_empty(),
         };
-        if is_mixed || has_value || *table || *quick || *reports || *rewrite || *resume || *check {
+        if is_mixed || has_value || *table || *quick || *rewrite || *resume || *check {
             return Err(Error::Usage(
-                "`mutants` accepts only --shard, --every and --lab,\nor else variants and --sample".into(),
+                "`mutants` accepts only --shard, --every and --lab,\nor else variants, --sample and --reports".into(),
             ));
         }
         if variants.is_empty() {
             return mutants::run(catalog, kit, &arguments.lab, shard);
         }
-        return mutants::designs::run(catalog, kit, &variants, sample.unwrap_or(0)).map(|()| true);
+        return mutants::designs::run(catalog, kit, &variants, sample.unwrap_or(0), *reports);
     }
     if sample.is_some() && seeds.is_none() {
         return Err(Error::Usage("--sample counts ranges of --seeds seeds; add --seeds N".into()));

@@ -9,7 +9,7 @@ pub(crate) mod binaries;
 pub(crate) mod compile_error;
 pub mod grade;
 pub(crate) mod installed;
-pub(crate) mod next_step;
+pub mod next_step;
 pub(crate) mod notes;
 pub(crate) mod process;
 mod process_output;

@@ -1,6 +1,7 @@
 //! A solution with all its mutants embedded, each behind a switch.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 use labgrading::Lab;
@@ -70,6 +71,19 @@ impl Mutated {
     pub fn plain(&self, mutant: &Mutant) -> Overlay {
         let text = diff::apply(self.text_of(mutant), mutant.small_change());
         [(mutant.file.clone(), text)].into_iter().collect()
+    }
+
+    /// The lines of [`Mutated::plain`]'s file that have the change. For a removal, they are those of its function.
+    pub fn changed_lines(&self, mutant: &Mutant) -> RangeInclusive<usize> {
+        let change = mutant.small_change();
+        let text = diff::apply(self.text_of(mutant), change);
+        let line_at =
+            |offset: usize| 1 + text.as_bytes()[..offset].iter().filter(|&&byte| byte == b'\n').count();
+        if change.replacement.trim().is_empty() {
+            let removed = self.text_of(mutant).len() - text.len();
+            return line_at(mutant.extent.start)..=line_at(mutant.extent.end - removed);
+        }
+        line_at(change.range.start)..=line_at(change.range.start + change.replacement.len())
     }
 
     /// The files with these mutants embedded. A process runs the mutant that its environment selects, or else `default`.

@@ -39,9 +39,10 @@ pub(super) fn code<'a>(trace: &'a Trace, question: Question<'_>, evidence: &Evid
             let has_gap = steps.iter().any(|(at, _)| trace.execution.steps[&at.activation].omitted > 0);
             let (outline, focus, reads) = outline(trace, question, evidence, root, &steps)?;
             deciding = Some(reads);
+            let node = trace.execution.node_of(end.activation);
             (
                 Some(stack::call(trace, root, ARGUMENT_WIDTH)),
-                CallOutline { is_partial: !is_whole || has_gap, ..outline },
+                CallOutline { node, is_partial: !is_whole || has_gap, ..outline },
                 Some(focus),
             )
         }

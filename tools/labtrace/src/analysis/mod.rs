@@ -217,7 +217,11 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         sections: setup::setup(trace, moment.at).into_iter().chain(tables).chain(notes).collect(),
         events,
         chain,
-        nodes,
+        nodes: if trace.is_scripted || question.moment.node.is_some() || !trace.involved.nodes.is_empty() {
+            nodes
+        } else {
+            Vec::new()
+        },
         focus,
         location: question.line.map(|line| evidence::without_column(line).into()),
     }

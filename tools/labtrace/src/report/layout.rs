@@ -25,14 +25,22 @@ pub enum Layout {
     Terminal(usize),
 }
 
+/// Lines of the student's code that an outline shows.
+pub struct ShownCode {
+    /// The row of the report on which they begin, counting from 0.
+    pub row: usize,
+    pub file: String,
+    pub lines: RangeInclusive<usize>,
+}
+
 impl Report {
     /// The report as text.
     pub fn render(&self, layout: Layout) -> String {
         self.page(layout).lines.iter().flat_map(|line| [line, "\n"]).collect()
     }
 
-    /// The files and the lines of the statements that its outlines show.
-    pub fn shown_statements(&self, layout: Layout) -> Vec<(String, RangeInclusive<usize>)> {
+    /// The statements that its outlines show.
+    pub fn shown_statements(&self, layout: Layout) -> Vec<ShownCode> {
         self.page(layout).statements
     }
 
@@ -114,8 +122,7 @@ struct Page {
     /// The indentation of the next lines.
     margin: usize,
     lines: Vec<String>,
-    /// The files and the lines that the outlines show.
-    statements: Vec<(String, RangeInclusive<usize>)>,
+    statements: Vec<ShownCode>,
 }
 
 impl Page {
@@ -214,11 +221,14 @@ impl Page {
 
     fn excerpt(&mut self, excerpt: &Excerpt) {
         self.prose("", &excerpt.heading(), 2);
-        let text = OutlineText::of(&excerpt.outline);
-        self.statements.extend(text.statements());
         self.margin = LABEL_INDENT;
-        for line in text.lines(self.room().min(LINE_MAX)) {
-            self.row("", &line, 6);
+        for statement in OutlineText::of(&excerpt.outline).rows(self.room().min(LINE_MAX)) {
+            for lines in statement.source_lines {
+                self.statements.push(ShownCode { row: self.lines.len(), file: statement.file.into(), lines });
+            }
+            for line in &statement.text {
+                self.row("", line, 6);
+            }
         }
         self.margin = ROW_INDENT;
     }

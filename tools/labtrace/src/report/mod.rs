@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::excerpt::{CallOutline, Excerpt, OutlineFile, OutlineRow};
 pub(crate) use self::layout::lines_of;
-pub use self::layout::{Layout, fit_text, in_columns};
+pub use self::layout::{Layout, ShownCode, fit_text, in_columns};
 pub use self::listing::{Annotation, Listing, indentation, source_lines};
 pub use self::wrap::{display_width, prefix_within, wrap};
 use crate::describe::Line;

@@ -18,6 +18,7 @@ use labquiz::mutation::{Mutant, Mutated, Operators, Source, VARIABLE};
 use labworktree::{Overlay, WorkTree};
 
 use super::grading::{ALL, compiling, numbered};
+use super::reports::{self, Case};
 use crate::bugs::variants::required_code_of;
 use crate::pool;
 
@@ -95,7 +96,15 @@ impl MutatedDesign {
 }
 
 /// Grades a sample of the mutants of the variants with these names, and prints the first test that catches each.
-pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[&str], sample: u64) -> Result<(), Error> {
+/// `with_reports` also measures the reports of the mutants that fail, and uses fewer seeds.
+pub(crate) fn run(
+    catalog: &Catalog,
+    kit: &Kit,
+    names: &[&str],
+    sample: u64,
+    with_reports: bool,
+) -> Result<bool, Error> {
+    let seeds = if with_reports { reports::SEEDS } else { ALL };
     let design = MutatedDesign::read(catalog, kit, names)?;
     let wanted = design.sample(sample)?;
     let mut tests = catalog.select(&[])?;
@@ -108,7 +117,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[&str], sample: u64) -> 
     let binaries = binaries.verdicts_only();
 
     progress.say("grading the design without a mutant");
-    for grade in runner::all(&tests, &binaries, |_| ALL, |_| {})?.0 {
+    for grade in runner::all(&tests, &binaries, |_| seeds, |_| {})?.0 {
         if grade.class().is_some() {
             progress.make_room(|| {
                 put(format_args!("{} is left out: it needs no mutant to fail\n", grade.test.id))
@@ -120,7 +129,8 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[&str], sample: u64) -> 
     let caught = pool::map(&vec![(); pool::cores()], &mutants, |(), mutant| {
         let mut judging = tests.clone();
         judging.retain(|test| uses_file(catalog, test, &mutant.file));
-        let test = first_to_fail(&judging, &binaries.with_variable(VARIABLE, mutant.number.to_string()))?;
+        let test =
+            first_to_fail(&judging, &binaries.with_variable(VARIABLE, mutant.number.to_string()), seeds)?;
         let verdict = test.map_or("not caught", |test| &test.id);
         let Mutant { number, name, line, .. } = mutant;
         progress.make_room(|| put(format_args!("mutant-{number} (line {line}) {name}\n    {verdict}\n")));
@@ -129,7 +139,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[&str], sample: u64) -> 
     drop(progress);
 
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-    for test in caught {
+    for test in &caught {
         *counts.entry(test.map_or("none", Test::stage)).or_default() += 1;
     }
     put("\n| first stage that fails | mutants |\n|---|--:|\n");
@@ -137,13 +147,31 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[&str], sample: u64) -> 
         put(format_args!("| {stage} | {count} |\n"));
     }
     put(format_args!("\nTo run one: cargo lab replay TEST --bug mutant-N@{}\n", names.join(",")));
-    Ok(())
+    if !with_reports {
+        return Ok(true);
+    }
+    let mut cases = Vec::new();
+    for (mutant, test) in mutants.into_iter().zip(caught) {
+        let Some(test) = test else { continue };
+        cases.push(Case {
+            mutant,
+            name: format!("mutant-{}@{}", mutant.number, names.join(",")),
+            overlay: design.with_mutant(mutant.number)?,
+            lines: design.mutated.changed_lines(mutant),
+            tests: tests.iter().copied().filter(|other| other.stage() == test.stage()).collect(),
+        });
+    }
+    reports::measure(catalog, kit, &tree, &tests, cases)
 }
 
 /// A test that fails, of the first stage that has one. Most mutants fail on the first seed, which is cheap to run.
-fn first_to_fail<'a>(tests: &[&'a Test], binaries: &Binaries) -> Result<Option<&'a Test>, Error> {
+fn first_to_fail<'a>(
+    tests: &[&'a Test],
+    binaries: &Binaries,
+    all: SeedRange,
+) -> Result<Option<&'a Test>, Error> {
     for stage in tests.chunk_by(|one, other| one.stage() == other.stage()) {
-        for seeds in [SeedRange { first: 1, last: 1 }, ALL] {
+        for seeds in [SeedRange { first: 1, last: 1 }, all] {
             for &test in stage {
                 if runner::failure_of(test, binaries, seeds)?.is_some() {
                     return Ok(Some(test));

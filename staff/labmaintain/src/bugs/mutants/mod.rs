@@ -1,11 +1,13 @@
 //! Mutation testing: grades hundreds of mutants, which `labquiz::mutation` embeds in a single build.
 //!
 //! `reference.rs` lists the reference's files to mutate, `grading.rs` runs the tests, `survivors.rs` reads the
-//! explanations for surviving mutants, and `table.rs` writes the result. `designs.rs` samples the mutants of a variant.
+//! explanations for surviving mutants, and `table.rs` writes the result. `designs.rs` samples the mutants of a variant,
+//! and `reports.rs` measures their reports.
 
 pub(crate) mod designs;
 mod grading;
 mod reference;
+mod reports;
 mod survivors;
 mod table;
 mod verdict;

@@ -17,6 +17,7 @@ use labgrading::{Catalog, Stage, Test};
 
 pub(crate) use self::milestones::offer_stages;
 pub(crate) use self::position::{Place, Position};
+pub use self::ranking::first_failure;
 pub(crate) use self::ranking::{
     choose, failure, is_failure, is_general, is_task_started, responsible_task, starts_task, task_of, teaches,
 };

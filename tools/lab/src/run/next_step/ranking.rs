@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use labgrading::{Catalog, Class, Evidence, Test};
 
 use crate::kit::hints::hints;
+use crate::run::grade::{Grade, Grades};
 use crate::run::saved_grades::SavedFailure;
 use crate::run::status::{Status, Statuses};
 
@@ -62,6 +63,19 @@ pub(crate) fn choose<'a>(
         };
         (relevance, evidence, test.task_order(), failure(grades, test).is_none())
     })
+}
+
+/// The failure that is shown first, if these are the only grades of a stage.
+pub fn first_failure<'a>(catalog: &Catalog, grades: &'a Grades) -> Option<&'a Grade> {
+    let mut statuses = Statuses::default();
+    for grade in &grades.0 {
+        let status = match SavedFailure::of(grade) {
+            Some(failure) => Status::Failed(failure.into()),
+            None => Status::Passed { seeds: grade.seeds_passed(), unconfirmed: None },
+        };
+        statuses.tests.insert(grade.test.id.clone(), status);
+    }
+    grades.reportable(choose(catalog, &statuses, grades.0.iter().map(|grade| &grade.test)))
 }
 
 /// A test of the task to work on. That is `test`, unless it has only found a panic, which may be in any code that it runs.

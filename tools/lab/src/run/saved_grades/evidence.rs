@@ -128,7 +128,7 @@ impl SavedGrade {
 }
 
 impl SavedFailure {
-    fn of(grade: &Grade) -> Option<SavedFailure> {
+    pub(crate) fn of(grade: &Grade) -> Option<SavedFailure> {
         let failure = grade.failure()?;
         let report = grade.run.report.as_ref();
         let unwritten = report.filter(|_| failure.class == Class::NotStarted);

@@ -30,6 +30,9 @@ pub struct Excerpt {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct CallOutline {
+    /// The node that ran the call, if its steps were recorded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<usize>,
     pub(crate) files: Vec<OutlineFile>,
     /// In the order in which they began.
     pub rows: Vec<OutlineRow>,
@@ -102,7 +105,7 @@ impl Excerpt {
 
     /// The outline as text, for `width` columns.
     pub fn lines(&self, width: usize) -> Vec<String> {
-        OutlineText::of(&self.outline).lines(width)
+        OutlineText::of(&self.outline).rows(width).into_iter().flat_map(|row| row.text).collect()
     }
 }
 

@@ -9,6 +9,14 @@ use super::{CallOutline, OutlineRow};
 /// The columns for a line number.
 const GUTTER: usize = 6;
 
+/// One statement of an outline, laid out.
+pub(in crate::report) struct RowText<'a> {
+    pub(in crate::report) text: Vec<String>,
+    pub(in crate::report) file: &'a str,
+    /// The lines of that file that it shows.
+    pub(in crate::report) source_lines: Vec<RangeInclusive<usize>>,
+}
+
 /// The rows of an outline that are shown, and whose source is available.
 pub(in crate::report) struct OutlineText<'a> {
     outline: &'a CallOutline,
@@ -32,19 +40,22 @@ impl<'a> OutlineText<'a> {
         OutlineText { outline, shown }
     }
 
-    pub(in crate::report) fn lines(&self, width: usize) -> Vec<String> {
-        let mut lines = Vec::new();
+    pub(in crate::report) fn rows(&self, width: usize) -> Vec<RowText<'a>> {
+        let mut rows = Vec::new();
         for (&index, statement) in &self.shown {
             let depth =
                 self.outline.stack(index).skip(1).filter(|caller| self.shown.contains_key(caller)).count();
             let indent = (2 * depth).min(width / 8);
             let mut number = format!("{:>4}", self.outline.rows[index].line);
+            let mut lines = Vec::new();
             for text in statement.lines(width.saturating_sub(GUTTER + indent), self.notes(index)) {
                 lines.push(format!("{number:GUTTER$}{:indent$}{text}", ""));
                 number.clear();
             }
+            let file = &self.outline.files[self.outline.rows[index].file].path;
+            rows.push(RowText { text: lines, file, source_lines: statement.source_lines() });
         }
-        lines
+        rows
     }
 
     /// What a row and its hidden helpers did, and how it relates to the row above.
@@ -90,15 +101,5 @@ impl<'a> OutlineText<'a> {
             .range(..index)
             .map(|(&other, _)| &rows[other])
             .rfind(|other| other.caller == rows[index].caller)
-    }
-
-    /// The file and the lines of each row that is shown.
-    pub(in crate::report) fn statements(&self) -> Vec<(String, RangeInclusive<usize>)> {
-        let mut statements = Vec::new();
-        for (&index, statement) in &self.shown {
-            let path = &self.outline.files[self.outline.rows[index].file].path;
-            statements.extend(statement.source_lines().into_iter().map(|lines| (path.clone(), lines)));
-        }
-        statements
     }
 }
