@@ -139,7 +139,7 @@ pub struct Syntax {
     pub binds: &'static [&'static str],
     pub uses: &'static [&'static str],
     /// A trace copies these into `FieldRead`s.
-    pub reads: &'static [(&'static str, Option<&'static str>)],
+    pub reads: &'static [(&'static str, Option<&'static str>, usize)],
 }
 
 /// See [`Syntax`].

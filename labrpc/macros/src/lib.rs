@@ -9,6 +9,7 @@
 
 mod arguments;
 mod bindings;
+mod handles;
 mod probes;
 mod select;
 mod syntax;

@@ -10,6 +10,7 @@ use syn::{
 };
 
 use crate::arguments::Arguments;
+use crate::handles::Handles;
 use crate::select::Select;
 use crate::syntax::Syntax;
 use crate::table::{Extent, SiteKind, Statement, Table};
@@ -24,6 +25,7 @@ pub(crate) struct Probes {
     /// True inside a closure that has no stack frame of its own, and so no probes.
     pub(crate) is_muted: bool,
     aliases: Aliases,
+    handles: Handles,
     /// The statements that are `while` loops with a probe in their condition.
     probed_loops: Vec<usize>,
 }
@@ -33,7 +35,7 @@ pub(crate) fn insert(signature: &Signature, body: &mut Block, is_implicit: bool)
     if signature.constness.is_some() || signature.asyncness.is_some() || is_traced {
         return;
     }
-    let mut probes = Probes::default();
+    let mut probes = Probes { handles: Handles::of(signature), ..Probes::default() };
     let arguments = probes.arguments(signature, &body.stmts);
     probes.visit_block_mut(body);
     if !probes.table.statements.is_empty() {
@@ -246,7 +248,7 @@ impl Probes {
             return;
         }
         let Some(extent) = Extent::of(body) else { return };
-        let syntax = Syntax::of_expression(body);
+        let syntax = Syntax::of_expression(body, &mut self.handles);
         if let Some(probe) = self.statement(Some(extent), syntax, |probes| probes.visit_expr_mut(body)) {
             // Unlike a block, an arm keeps the expression's temporaries exactly as long as before.
             let arms = quote_spanned!(extent.last.end().into()=> { () => #body });
@@ -322,7 +324,7 @@ impl VisitMut for Probes {
         while !rest.is_empty() {
             let (mut statement, mut taps) = (rest.remove(0), Vec::new());
             let extent = Extent::of(&statement).filter(|_| !matches!(statement, Stmt::Item(_)));
-            let syntax = Syntax::of_statement(&statement);
+            let syntax = Syntax::of_statement(&statement, &mut self.handles);
             let index = self.table.statements.len();
             let probe = self.statement(extent, syntax, |probes| match &mut statement {
                 Stmt::Local(local) => taps = probes.local(local, &rest),

@@ -8,6 +8,7 @@ use syn::visit::{self, Visit};
 use syn::{Block, Expr, FieldPat, Item, Local, Macro, MacroDelimiter, Member, Pat, PatIdent, Stmt};
 
 use crate::arguments::Arguments;
+use crate::handles::Handles;
 use crate::probes::has_frame;
 use crate::select::Select;
 use crate::table::{Extent, Range, range_of};
@@ -34,17 +35,17 @@ pub(crate) struct Syntax {
     blocks: Vec<Range>,
     binds: BTreeSet<String>,
     uses: BTreeSet<String>,
-    /// Each field, and the variable that selects one of its elements.
-    reads: Vec<(String, Option<String>)>,
+    /// Each field of the state, the variable that selects one of its elements, and its [depth](Handles).
+    reads: Vec<(String, Option<String>, usize)>,
 }
 
 impl Syntax {
-    pub(crate) fn of_statement(statement: &Stmt) -> Syntax {
+    pub(crate) fn of_statement(statement: &Stmt, handles: &mut Handles) -> Syntax {
         match statement {
-            Stmt::Expr(expr, _) => Syntax::of_expression(expr),
-            Stmt::Local(local) => Syntax::of_let(local),
+            Stmt::Expr(expr, _) => Syntax::of_expression(expr, handles),
+            Stmt::Local(local) => Syntax::of_let(local, handles),
             Stmt::Macro(call) => {
-                let mut syntax = Syntax::read(&call.mac, |reader| reader.visit_macro(&call.mac));
+                let mut syntax = Syntax::read(&call.mac, handles, |reader| reader.visit_macro(&call.mac));
                 syntax.set_macro(&call.mac);
                 syntax
             }
@@ -52,8 +53,8 @@ impl Syntax {
         }
     }
 
-    pub(crate) fn of_expression(expr: &Expr) -> Syntax {
-        let mut syntax = Syntax::read(expr, |reader| reader.visit_expr(expr));
+    pub(crate) fn of_expression(expr: &Expr, handles: &mut Handles) -> Syntax {
+        let mut syntax = Syntax::read(expr, handles, |reader| reader.visit_expr(expr));
         match expr {
             Expr::If(choice) => syntax.set_head(&choice.cond),
             Expr::While(repeat) => syntax.set_head(&repeat.cond),
@@ -68,9 +69,9 @@ impl Syntax {
         syntax
     }
 
-    fn of_let(local: &Local) -> Syntax {
+    fn of_let(local: &Local, handles: &mut Handles) -> Syntax {
         let value = local.init.as_ref().map(|init| &*init.expr);
-        let mut syntax = Syntax::read(local, |reader| reader.visit_local(local));
+        let mut syntax = Syntax::read(local, handles, |reader| reader.visit_local(local));
         if local.init.as_ref().is_some_and(|init| init.diverge.is_some()) {
             syntax.set_pattern(&local.pat);
         } else if value.is_none_or(is_handle) {
@@ -81,9 +82,10 @@ impl Syntax {
         syntax
     }
 
-    fn read(code: &impl ToTokens, visit: impl FnOnce(&mut Reader)) -> Syntax {
+    fn read(code: &impl ToTokens, handles: &mut Handles, visit: impl FnOnce(&mut Reader<'_>)) -> Syntax {
         let span = range_of(code).unwrap_or_default();
-        let mut reader = Reader { syntax: Syntax { span, subject: span, ..Syntax::default() } };
+        let mut reader =
+            Reader { syntax: Syntax { span, subject: span, ..Syntax::default() }, handles, matched: None };
         visit(&mut reader);
         reader.syntax
     }
@@ -137,22 +139,35 @@ fn is_handle(value: &Expr) -> bool {
 }
 
 /// Visits a statement's own code, but not the statements inside it.
-struct Reader {
+struct Reader<'a> {
     syntax: Syntax,
+    handles: &'a mut Handles,
+    /// The depth of the value that the current pattern matches.
+    matched: Option<usize>,
 }
 
-impl Reader {
+impl Reader<'_> {
+    /// Visits a pattern that matches a value at this depth.
+    fn bind(&mut self, pattern: &Pat, depth: Option<usize>) {
+        self.matched = depth;
+        self.visit_pat(pattern);
+        self.matched = None;
+        // The variables of a struct's pattern lie within its fields.
+        let is_whole = matches!(pattern, Pat::Ident(_) | Pat::Type(_));
+        self.handles.bind(pattern, depth.map(|depth| if is_whole { depth } else { depth.max(1) }));
+    }
+
     fn leave_out(&mut self, range: Range) {
         if range[0] != range[2] {
             self.syntax.blocks.push(range);
         }
     }
 
-    fn read(&mut self, member: &Member, key: Option<&Expr>) {
-        if let Member::Named(name) = member
-            && self.syntax.reads.iter().all(|(known, _)| name != known)
-        {
-            self.syntax.reads.push((name.to_string(), key.map(variable_in)));
+    fn read(&mut self, member: &Member, key: Option<&Expr>, depth: Option<usize>) {
+        let (Member::Named(name), Some(depth)) = (member, depth) else { return };
+        match self.syntax.reads.iter_mut().find(|(known, ..)| name == known) {
+            Some((.., least)) => *least = depth.min(*least),
+            None => self.syntax.reads.push((name.to_string(), key.map(variable_in), depth)),
         }
     }
 
@@ -172,7 +187,16 @@ fn variable_in(key: &Expr) -> String {
     }
 }
 
-impl Visit<'_> for Reader {
+impl Visit<'_> for Reader<'_> {
+    fn visit_local(&mut self, local: &Local) {
+        let value = local.init.as_ref();
+        let depth = value.and_then(|init| self.handles.depth_of(&init.expr));
+        if let Some(init) = value {
+            self.visit_local_init(init);
+        }
+        self.bind(&local.pat, depth);
+    }
+
     fn visit_expr(&mut self, expr: &Expr) {
         let (place, key) = match expr {
             Expr::Index(element) => (&*element.expr, Some(&*element.index)),
@@ -182,7 +206,7 @@ impl Visit<'_> for Reader {
             _ => (expr, None),
         };
         if let Expr::Field(field) = place {
-            self.read(&field.member, key);
+            self.read(&field.member, key, self.handles.depth_of(&field.base));
         }
         match expr {
             Expr::Path(variable) => {
@@ -211,13 +235,30 @@ impl Visit<'_> for Reader {
             Expr::Match(choice) => {
                 self.visit_expr(&choice.expr);
                 self.braces(&choice.brace_token);
+                let depth = self.handles.depth_of(&choice.expr);
                 for arm in &choice.arms {
-                    self.visit_pat(&arm.pat);
+                    self.bind(&arm.pat, depth);
                 }
             }
-            // Its block has no statements of its own to show.
-            Expr::Closure(closure) if !has_frame(closure) && matches!(*closure.body, Expr::Block(_)) => {}
-            Expr::Closure(closure) => self.visit_expr(&closure.body),
+            Expr::Let(test) => {
+                self.visit_expr(&test.expr);
+                self.bind(&test.pat, self.handles.depth_of(&test.expr));
+            }
+            Expr::ForLoop(each) => {
+                self.visit_expr(&each.expr);
+                self.bind(&each.pat, self.handles.depth_of(&each.expr));
+                self.visit_block(&each.body);
+            }
+            Expr::Closure(closure) => {
+                // A closure's argument is usually an element.
+                for argument in &closure.inputs {
+                    self.handles.bind(argument, Some(1));
+                }
+                // A block without a frame has no statements of its own to show.
+                if has_frame(closure) || !matches!(*closure.body, Expr::Block(_)) {
+                    self.visit_expr(&closure.body);
+                }
+            }
             _ => visit::visit_expr(self, expr),
         }
     }
@@ -236,7 +277,7 @@ impl Visit<'_> for Reader {
                     self.visit_expr(argument);
                 }
                 if let Some(pattern) = &arm.head.pattern {
-                    self.visit_pat(pattern);
+                    self.bind(pattern, None);
                 }
             }
         }
@@ -257,7 +298,7 @@ impl Visit<'_> for Reader {
     }
 
     fn visit_field_pat(&mut self, pattern: &FieldPat) {
-        self.read(&pattern.member, None);
+        self.read(&pattern.member, None, self.matched);
         visit::visit_field_pat(self, pattern);
     }
 
@@ -267,9 +308,9 @@ impl Visit<'_> for Reader {
 impl ToTokens for Syntax {
     fn to_tokens(&self, tokens: &mut proc_macro2::TokenStream) {
         let Syntax { kind, span, subject, blocks, binds, uses, reads } = self;
-        let reads = reads.iter().map(|(field, key)| match key {
-            Some(key) => quote!((#field, ::core::option::Option::Some(#key))),
-            None => quote!((#field, ::core::option::Option::None)),
+        let reads = reads.iter().map(|(field, key, depth)| match key {
+            Some(key) => quote!((#field, ::core::option::Option::Some(#key), #depth)),
+            None => quote!((#field, ::core::option::Option::None, #depth)),
         });
         let kind = format_ident!("{kind:?}");
         let blocks = blocks.iter().map(|block| quote!([#(#block),*]));

@@ -159,13 +159,15 @@ pub struct Statement {
     pub reads: Vec<FieldRead>,
 }
 
-/// A field that a statement names, other than to assign it.
+/// A field of the state that a statement names, other than to assign it.
 #[derive(Clone, Debug)]
 pub struct FieldRead {
     pub field: String,
     /// Set if the statement selects an element, as in `next[peer]`. It is the variable that does so, or empty for any other
     /// expression.
     pub key: Option<String>,
+    /// The least number of fields that it lies within: 1 for the `term` of `state.log[i].term`.
+    pub depth: usize,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -1,4 +1,6 @@
 //! The fields that the deciding statements of an outline name.
+//!
+//! For example, `if is_free` decided a vote, and `let is_free = state.voted_for.is_none()` defined it. So `voted_for` was read.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,6 +28,8 @@ pub(super) struct Read<'a> {
     /// The other fields that the code on the way to that step names, such as `shards` for `shard.number`.
     pub(super) context: BTreeSet<&'a str>,
     pub(super) at: Position,
+    /// The least number of fields that the field lies within.
+    pub(super) nesting: usize,
     /// The number of helpers between a deciding statement and that step.
     pub(super) depth: usize,
     /// True if the step has selected one element.
@@ -67,6 +71,7 @@ impl<'a> Deciding<'a> {
                         field: &read.field,
                         context: outline.context(row).into_iter().flat_map(named).collect(),
                         at,
+                        nesting: read.depth,
                         depth,
                         selects: read.key.is_some(),
                         key: read.key.as_deref().and_then(|variable| value_of(trace, steps, at, variable)),

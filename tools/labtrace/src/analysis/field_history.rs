@@ -1,4 +1,6 @@
 //! Finds the watched field and the element that a statement has read, and the changes that it has seen.
+//!
+//! For example, `state.next_index[peer]` with `peer = 2` has read element 2 of `next_index`, and has seen only the writes to that.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -72,6 +74,7 @@ impl<'a> Histories<'a> {
         let shard = || self.request_at(read.at).and_then(|sent| sent.request.shard);
         let is_meant = |field: &&Field| {
             field.segments().next_back() == Some(read.field)
+                && field.segments().count() > read.nesting
                 && field.is_rafts() == is_rafts
                 && field.segments().all(|segment| read.context.contains(segment))
                 && field.shard().is_none_or(|own| Some(own) == shard())

@@ -42,6 +42,6 @@ pub(super) fn reads(syntax: &watching::Syntax) -> Vec<FieldRead> {
     syntax
         .reads
         .iter()
-        .map(|&(field, key)| FieldRead { field: field.into(), key: key.map(String::from) })
+        .map(|&(field, key, depth)| FieldRead { field: field.into(), key: key.map(String::from), depth })
         .collect()
 }
