@@ -105,21 +105,21 @@ impl Field {
         }
     }
 
-    /// The subject of which this is the skeleton's own variable, so that tables and pictures can show its value.
+    /// The subject of which this is the skeleton's or etcd's own variable, so that tables and pictures can show its value.
     pub(crate) fn standard(&self) -> Option<Subject> {
         Some(match self.short_name() {
             _ if !self.is_rafts() => return None,
             "current_term" => Term,
-            "term" if self.name == "term" => Term,
-            "voted_for" => Vote,
+            "term" if ["term", "hard.term", "hard_state.term"].contains(&self.name.as_str()) => Term,
+            "voted_for" | "vote" => Vote,
             "role" => Role,
             "election_due" | "election_deadline" => Timer,
             "log" | "logs" => Log,
             "entries" if ["log.entries", "logs.entries"].contains(&self.name.as_str()) => Log,
             "next_index" => Next,
             "match_index" => Match,
-            "commit_index" => Commit,
-            "last_applied" => Applied,
+            "commit_index" | "commit" | "committed" => Commit,
+            "last_applied" | "applied" => Applied,
             "last_included" => Snapshot,
             _ => return None,
         })

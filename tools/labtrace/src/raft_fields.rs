@@ -1,4 +1,4 @@
-//! Finds Raft's state among the watched variables, by the skeleton's field names.
+//! Finds Raft's state among the watched variables, by the field names of the skeleton and of etcd.
 //!
 //! A field with another name or type is not interpreted. Tables and pages then fall back on what the events reveal.
 

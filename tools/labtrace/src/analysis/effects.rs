@@ -1,4 +1,6 @@
 //! What the steps of a call did besides computing values.
+//!
+//! For example, `state.persist()` gets the note "saves", and `state.votes += 1` gets "votes: 1 -> 2".
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -79,10 +81,11 @@ pub(super) fn of<'a>(trace: &'a Trace, steps: &Steps<'_>, end: Duration) -> Vec<
     effects
 }
 
-/// The writes of an update, by field, without those to copies of other fields.
+/// The writes of an update, by field. Copies of other fields are left out, as are the fields of an enum's previous variant.
 fn changes<'a>(memories: &Memories, update: &'a Update) -> impl Iterator<Item = &'a [Write]> {
     update.by_field().filter(|writes| {
-        writes[0].field.subject(memories.interprets(&writes[0].field)) != Subject::Bookkeeping
+        let Write { field, key, new, .. } = &writes[0];
+        field.subject(memories.interprets(field)) != Subject::Bookkeeping && (key.is_some() || new.is_some())
     })
 }
 

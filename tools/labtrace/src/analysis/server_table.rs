@@ -1,4 +1,6 @@
 //! The servers' state at one point in time.
+//!
+//! For example, S0 has saved term 3 and granted S1 its vote. Its row then has term 3 and vote S1, even if nothing is watched.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -11,11 +13,15 @@ use crate::server_state::{Log, Role, ServerState, ServerStates};
 use crate::trace::Trace;
 use crate::variables::Watching;
 
+const TRACING_ADVICE: &str = "To see your code, put `#[labrpc::traced]` on each `impl`.";
+
 /// The section with the servers of `group`; `None` if nothing is known.
 pub(super) fn servers(trace: &Trace, group: Group, at: Duration) -> Option<Section> {
     let (origin, table) = server_table(trace, group, at)?;
-    let advice = trace.watching.advice().map(|advice| Detail::new(Level::Top, advice).into());
-    let rows = [Row::Servers(table)].into_iter().chain(advice).collect();
+    let mut rows = vec![Row::Servers(table)];
+    for advice in trace.watching.advice().into_iter().chain((!trace.is_traced()).then_some(TRACING_ADVICE)) {
+        rows.push(Detail::new(Level::Top, advice).into());
+    }
     Some(Section::new(SectionKind::Servers, format!("at the failure, {origin}"), rows))
 }
 
@@ -30,7 +36,8 @@ impl Trace {
 }
 
 /// Watched variables have their real values. The others are inferred, and `?` marks those that the run has not revealed,
-/// or on which its events disagree. The table comes after a phrase that says where the values come from.
+/// or on which its events disagree. A commit index of `5+` is at least 5, because the server has applied that entry.
+/// The table comes after a phrase that says where the values come from.
 pub(super) fn server_table(trace: &Trace, group: Group, at: Duration) -> Option<(String, ServerTable)> {
     let then = trace.states_at(at)?;
     let mut memories = Memories::new(trace);
@@ -106,13 +113,18 @@ impl<'a> Server<'a> {
         };
         let commit = known.commit().filter(|&index| known.is_up && evidence.confirms_commit(index));
         let applied = (run.sees_applied && !evidence.has_gap).then_some(known.applied);
+        let applied = real.applied.or(applied);
+        let commit = match (real.commit.or(commit), applied) {
+            (None, Some(applied @ 1..)) if known.is_up => format!("{applied}+"),
+            (commit, _) => or_unknown(commit),
+        };
         let cells = ServerRow {
             name: format!("{letter}{id}"),
             term,
             role: role.into(),
             vote,
-            commit: or_unknown(real.commit.or(commit)),
-            applied: or_unknown(real.applied.or(applied)),
+            commit,
+            applied: or_unknown(applied),
             ..ServerRow::default()
         };
         Server {

@@ -1,4 +1,7 @@
 //! Attributes the changes of one borrow to the statements that ran during it.
+//!
+//! For example, a handler runs `votes.insert(from)` and then `self.role = Role::Leader`. Only the difference at the unlock is
+//! recorded: `role` has changed, and `role.votes` is gone. Both changes belong to the second statement.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -35,10 +38,13 @@ pub(super) fn by_statement(
                 assignments.iter().filter(|assignment| assignment.statement.writes.iter().any(has_field)),
             )
         };
+        // Only an assignment to the enum around it can remove a whole field.
+        let is_gone = writes[0].key.is_none() && writes[0].new.is_none();
         let candidates = writes[0]
             .field
             .segments()
             .rev()
+            .skip(usize::from(is_gone))
             .map(naming)
             .find(|found| !found.is_empty())
             .unwrap_or_else(within);
