@@ -31,15 +31,25 @@ impl Script {
         {
             return excuse;
         }
+        if violation.rule.is_about_timeout()
+            && violation.rule != rule::LEADER_STAYS
+            && self.waiting_since.get().is_some()
+            && let Some(step) = self.needless_step_down()
+        {
+            return step;
+        }
         // `ignores_candidates` takes time, and changes S0's term. The note is about now, not about an earlier violation.
         let note = self.expected_term.note().filter(|_| violation.at.is_zero());
         let at = if violation.at.is_zero() { self.now() } else { violation.at };
         self.ignores_candidates().unwrap_or_else(|| with_note(Violation { at, ..violation }, note))
     }
 
-    /// Records whether S0's reply shows that it ignored a vote request, although its membership is fixed.
+    /// Records whether S0's reply shows that it ignored a vote request after hearing from a leader, although its membership is fixed.
     pub(super) fn note_answer(&self, args: &RequestVoteArgs, reply: &RequestVoteReply) {
-        self.ignored.set((reply.term < args.term && self.server.has_fixed_membership()).then_some(args.term));
+        let is_ignored = reply.term < args.term && !reply.vote_granted;
+        let has_leader = self.contacted_in.get() > 0 || self.message_log.has_led_again_after(0);
+        self.ignored
+            .set((is_ignored && has_leader && self.server.has_fixed_membership()).then_some(args.term));
     }
 
     /// Returns a replacement violation if the failure is caused by the rule at the end of section 6 of the paper: a

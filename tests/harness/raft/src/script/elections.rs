@@ -34,13 +34,18 @@ impl Script {
     /// arrival time. Requests from lower terms may arrive late if a thread was slow to send them. Fails the run if S0
     /// does not start an election within ten seconds.
     pub fn wait_for_candidate(&mut self, after: Term) -> (Duration, RequestVoteArgs) {
-        let limit = STANDS_WITHIN;
-        let stood = self.next_request(limit, |arrived| arrived.is_candidacy_after(after));
+        let is_candidacy = |arrived: &Arrived| arrived.is_candidacy_after(after);
+        let mut stood = self.next_request(STANDS_WITHIN, is_candidacy);
+        if stood.is_none() && self.has_won_early() {
+            // A leader need not request votes.
+            self.depose();
+            stood = self.next_request(STANDS_WITHIN, is_candidacy);
+        }
         match stood {
             Some(Arrived { at, request: RaftRequest::Vote(args), .. }) => (at, args),
             _ => self.fail(
                 rule::STANDS_WITHOUT_LEADER,
-                format_args!("S0 requests votes within {:.1} s", limit.as_secs_f64()),
+                format_args!("S0 requests votes within {:.1} s", STANDS_WITHIN.as_secs_f64()),
                 match after.max(self.last_candidacy()) {
                     0 => "S0 did not request votes, although it heard from no leader".to_string(),
                     term => {

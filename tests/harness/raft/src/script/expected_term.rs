@@ -32,6 +32,17 @@ impl ExpectedTerm {
         self.0.set(State { expected: term, is_leader: true, ..State::default() });
     }
 
+    /// The highest term that a peer has sent, or in which the script has elected S0.
+    pub(super) fn highest_heard(&self) -> Term {
+        self.0.get().expected
+    }
+
+    /// The term in which the script has elected S0, and a higher one that S0 has since entered on its own.
+    pub(super) fn left_leadership(&self) -> Option<(Term, Term)> {
+        let State { expected, is_leader, higher, .. } = self.0.get();
+        Some((expected, higher.filter(|_| is_leader)?))
+    }
+
     /// A sentence for the report, if S0 is in a higher term than the script expects.
     pub(super) fn note(&self) -> Option<String> {
         let State { expected, higher, .. } = self.0.get();

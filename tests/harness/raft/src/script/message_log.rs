@@ -43,6 +43,7 @@ struct State {
 }
 
 /// State for the highest term in which S0 has sent messages as leader.
+#[derive(Default)]
 struct Led {
     term: Term,
     /// The highest `leader_commit` that S0 has sent.
@@ -53,6 +54,8 @@ struct Led {
     stored: BTreeMap<ServerId, EntryId>,
     /// S0's last rejected request in this term.
     refused: Option<(ServerId, AppendEntriesArgs)>,
+    /// The call of S0's last request to each peer, until its reply arrives.
+    unanswered: BTreeMap<ServerId, u64>,
 }
 
 struct Followed {
@@ -95,6 +98,18 @@ impl MessageLog {
         let State { led, followed, .. } = &*self.facts.borrow();
         led.as_ref().is_some_and(|led| led.term > term)
             && followed.as_ref().is_none_or(|followed| followed.request.term() <= term)
+    }
+
+    /// True if the newest snapshot that S0 has acknowledged ends at `index`.
+    pub(super) fn has_acknowledged_snapshot(&self, index: Index) -> bool {
+        self.facts.borrow().followed.as_ref().is_some_and(|followed| followed.snapshot == index)
+    }
+
+    /// True if a majority has replied to the last requests that S0 sent as leader of `term`.
+    pub(super) fn was_followed_in(&self, term: Term) -> bool {
+        let facts = self.facts.borrow();
+        let led = facts.led.as_ref().filter(|led| led.term == term);
+        led.is_some_and(|led| self.servers - led.unanswered.len() >= majority(self.servers))
     }
 
     /// The granted votes that S0 has received, each with its term.
@@ -153,7 +168,7 @@ impl MessageLog {
     }
 
     fn reason_as_leader(&self, led: &Led, applied: Index) -> Reason {
-        let Led { term, commit, sent, stored, refused } = led;
+        let Led { term, commit, sent, stored, refused, .. } = led;
         if *commit > applied {
             return Reason {
                 rule: rule::COMMITTED_IS_APPLIED,
@@ -219,7 +234,7 @@ impl MessageLog {
             Leg::Request => {
                 let Some(request) = RaftRequest::of(body).filter(RaftRequest::is_leaders) else { return };
                 if from_s0 {
-                    facts.leads(&request);
+                    facts.leads(&request, server_of(message.to), message.call);
                 }
                 facts.requests.insert(message.call, request);
             }
@@ -254,6 +269,9 @@ impl MessageLog {
             }
         }
         let State { requests, led: Some(led), .. } = &mut *facts else { return };
+        if led.unanswered.get(&peer) == Some(&message.call) {
+            led.unanswered.remove(&peer);
+        }
         let acknowledged = match (requests.get(&message.call), reply) {
             (Some(RaftRequest::Append(args)), Some(RaftReply::Append(reply)))
                 if args.term == led.term && reply.success =>
@@ -299,12 +317,13 @@ fn reason_as_follower(followed: &Followed, applied: Index) -> Reason {
 }
 
 impl State {
-    fn leads(&mut self, request: &RaftRequest) {
+    fn leads(&mut self, request: &RaftRequest, peer: ServerId, call: u64) {
         let term = request.term();
         if self.led.as_ref().is_none_or(|led| led.term < term) {
-            self.led = Some(Led { term, commit: 0, sent: 0, stored: BTreeMap::new(), refused: None });
+            self.led = Some(Led { term, ..Led::default() });
         }
         let Some(led) = self.led.as_mut().filter(|led| led.term == term) else { return };
+        led.unanswered.insert(peer, call);
         if let RaftRequest::Append(args) = request {
             led.commit = led.commit.max(args.leader_commit);
             led.sent = led.sent.max(last_sent_entry(args).index);

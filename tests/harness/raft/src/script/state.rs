@@ -96,7 +96,8 @@ impl Script {
     /// Waits until the log on S0's disk begins after entry `index`. Fails the run if that takes longer than it should
     /// on a fault-free network.
     pub fn wait_for_cut(&self, index: Index) {
-        let mut disk = SavedState::default();
+        let mut disk = self.disk();
+        let term = disk.current_term;
         let is_cut = self.wait_until(AGREED_WITHIN, Duration::from_millis(5), || {
             disk = self.disk();
             disk.last_included.index == index
@@ -115,6 +116,17 @@ impl Script {
                 AGREED_WITHIN.as_secs()
             ),
         );
+        let has_stood = disk.current_term > term && disk.voted_for == Some(S0);
+        if has_stood && self.message_log.has_acknowledged_snapshot(index) {
+            self.expect(
+                rule::SAVED_BEFORE_ANSWER,
+                format_args!("S0 saves the snapshot up to entry {index} as it installs it"),
+                false,
+                format_args!(
+                    "S0 acknowledged a snapshot up to entry {index}, but saved it only when it started an election"
+                ),
+            );
+        }
     }
 
     /// The state on S0's disk.

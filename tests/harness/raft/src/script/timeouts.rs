@@ -128,11 +128,13 @@ impl Script {
             });
             let Some(stand) = stand else {
                 self.note_wait(began);
+                // The peers deny their votes, so this fails the run if S0 is leader.
+                self.has_won_early();
                 self.fail(
                     rule,
                     format_args!("S0 starts {election} election, because it hears from no current leader"),
                     format_args!(
-                        "S0 has not started {election} election for {} s, while receiving only {what}",
+                        "S0 has requested no votes in a new term for {} s, while receiving only {what}",
                         STANDS_WITHIN.as_secs()
                     ),
                 );

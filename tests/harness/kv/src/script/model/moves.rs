@@ -4,7 +4,8 @@ use harness_core::node_of;
 use harness_raft::{RaftRequest, append, entry_id, snapshot};
 use labrpc::Disk;
 use raft_types::{
-    AppendEntriesArgs, Bytes, Entry, EntryId, Index, InstallSnapshotArgs, SavedState, Storage, Term,
+    AppendEntriesArgs, Bytes, Entry, EntryId, Index, InstallSnapshotArgs, RequestVoteReply, SavedState,
+    Storage, Term,
 };
 
 use super::plan::{Filler, Move};
@@ -203,14 +204,20 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
             last = next;
         }
         let covered = leader.state.last_included;
-        let after_snapshot = append(term, 1, covered, &[], leader.last_entry().index);
+        let commit = leader.last_entry().index;
         let raft = &mut self.script.raft;
+        // S0 may time out before its snapshot is on disk, and must not win without the entries that follow.
+        raft.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
         raft.install_snapshot(
             1,
             InstallSnapshotArgs { snapshot: leader.snapshot, ..snapshot(term, 1, covered) },
         );
         raft.wait_for_cut(covered.index);
-        raft.replicate(1, AppendEntriesArgs { entries: leader.state.log, ..after_snapshot });
+        let term = if raft.disk().current_term > term { raft.depose() } else { term };
+        raft.replicate(
+            1,
+            AppendEntriesArgs { entries: leader.state.log, ..append(term, 1, covered, &[], commit) },
+        );
         raft.elect_after(term);
     }
 
