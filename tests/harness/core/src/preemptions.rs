@@ -83,7 +83,6 @@ impl Preemptions {
     }
 
     fn on(context: &Context, node: NodeId, service: Option<Vec<&'static str>>) -> Rc<Preemptions> {
-        context.outputs.is_in_races.store(true, Ordering::Relaxed);
         let (tried, episode) = Default::default();
         let preemptions = Rc::new(Preemptions { context: context.clone(), node, service, tried, episode });
         // The simulator owns the hooks, so they must not own the simulator.
@@ -161,7 +160,9 @@ impl Preemptions {
         }
         self.tried.borrow_mut().push(visit);
         (episode.armed, episode.resumes_at) = (None, Some(now + span));
-        Some(span)
+        let outputs = &self.context.outputs;
+        outputs.is_in_races.store(true, Ordering::Relaxed);
+        (!outputs.skips_preemptions).then_some(span)
     }
 
     /// A service's thread can also be preempted as it returns from a call into Raft.

@@ -77,12 +77,14 @@ impl Grade {
         !self.is_judged() || self.run.seeds.iter().any(|run| run.measures.contains_key(OWN_MESSAGES))
     }
 
-    /// True if the test passed and, in most runs, a server started an election immediately after starting up.
+    /// True if the test passed and, in each of many runs, a server started an election immediately after starting up.
+    /// A random timeout may be zero too, but not every time.
     pub(crate) fn starts_election_immediately(&self) -> bool {
         const AT_ONCE: f64 = 0.001;
-        let waits = || self.run.seeds.iter().filter_map(|run| run.measures.get(FIRST_WAIT));
-        let at_once = waits().filter(|wait| **wait < AT_ONCE).count();
-        self.class().is_none() && 2 * at_once > waits().count()
+        const RUNS_MIN: usize = 10;
+        let waits: Vec<f64> =
+            self.run.seeds.iter().filter_map(|run| run.measures.get(FIRST_WAIT)).copied().collect();
+        self.class().is_none() && waits.len() >= RUNS_MIN && waits.iter().all(|&wait| wait < AT_ONCE)
     }
 
     /// True if the test also checks metrics over all its seeds.
@@ -280,7 +282,7 @@ pub(crate) fn is_reportable(grade: &Grade) -> bool {
 /// True if the failure of `grade` is shown before that of `other`.
 pub(crate) fn comes_before(grade: &Grade, other: &Grade) -> bool {
     match (grade.failure(), other.failure()) {
-        (Some(failure), Some(known)) => rank(&grade.test, failure) < rank(&other.test, known),
+        (Some(failure), Some(known)) => rank(grade, failure) < rank(other, known),
         _ => false,
     }
 }
@@ -294,10 +296,12 @@ pub(crate) fn is_more_specific(grade: &Grade, other: &Grade) -> bool {
 }
 
 /// The sort key for showing failures. Those that point to a source line come first, then checkpoints in task order.
-/// Rule violations come before timeouts.
-pub(crate) fn rank<'a>(test: &'a Test, failure: &FailureReport) -> (bool, &'a str, u32, Evidence) {
+/// Plain failures come before races, and rule violations before timeouts.
+pub(crate) fn rank<'a>(grade: &'a Grade, failure: &FailureReport) -> (bool, &'a str, u32, bool, Evidence) {
+    let test = &grade.test;
+    let is_race = grade.run.report.as_ref().is_some_and(|report| report.leads.is_in_races);
     let names_line = failure.evidence == Evidence::Line;
-    (!names_line, test.stage(), test.due_task().unwrap_or(u32::MAX), failure.evidence)
+    (!names_line, test.stage(), test.due_task().unwrap_or(u32::MAX), is_race, failure.evidence)
 }
 
 #[cfg(test)]

@@ -273,7 +273,7 @@ fn causes<'a>(grades: &'a Grades, chosen: Option<&Grade>) -> Vec<Cause<'a>> {
 impl<'a> Cause<'a> {
     /// The chosen failure or else the most informative one, and its test.
     fn first(&self) -> (&'a Grade, &'a FailureReport) {
-        let best = || self.grades.iter().min_by_key(|(grade, failure)| rank(&grade.test, failure));
+        let best = || self.grades.iter().min_by_key(|(grade, failure)| rank(grade, failure));
         let first = self.chosen.map(|index| &self.grades[index]).or_else(best);
         *first.expect("a cause has a failure")
     }
@@ -284,7 +284,7 @@ impl<'a> Cause<'a> {
 
     fn rank(&self) -> impl Ord {
         let (grade, failure) = self.first();
-        (self.chosen.is_none(), !is_reportable(grade), rank(&grade.test, failure))
+        (self.chosen.is_none(), !is_reportable(grade), rank(grade, failure))
     }
 
     fn cost(&self) -> u32 {

@@ -44,7 +44,7 @@ pub struct Leads {
     pub causes: Vec<String>,
     /// True if the test failed while it was still preparing its case, for example by electing a leader.
     pub is_in_setup: bool,
-    /// True if the test failed in its race phase, which follows all its other cases.
+    /// True if the test failed in its race phase, which follows all its other cases, and the failure needs a stall.
     pub is_in_races: bool,
     /// True if the debugger can follow a wrong value to the line that wrote it.
     pub has_wrong_value: bool,

@@ -50,8 +50,10 @@ pub(crate) struct Outputs {
     pub(crate) obstacle: Arc<Mutex<Option<String>>>,
     /// The number of calls to [`Context::setup`] that have not returned.
     pub(crate) setups: Arc<AtomicUsize>,
-    /// True once the test has begun its race phase.
+    /// True once a race phase has stalled a thread.
     pub(crate) is_in_races: Arc<AtomicBool>,
+    /// See `RunSpec`.
+    pub(crate) skips_preemptions: bool,
     pub(crate) service_decoder: SharedServiceDecoder,
     /// What a diagnostic rerun adds to its trace.
     pub(crate) inspection: Arc<Inspection>,
@@ -75,6 +77,7 @@ impl Outputs {
             obstacle: Arc::default(),
             setups: Arc::default(),
             is_in_races: Arc::default(),
+            skips_preemptions: false,
             service_decoder: Arc::default(),
             inspection: Arc::default(),
         }

@@ -13,6 +13,7 @@ pub(crate) mod report;
 pub(crate) mod reruns;
 mod shrink;
 
+use std::borrow::Cow;
 use std::iter;
 
 use labgrading::format_ranges;
@@ -268,6 +269,11 @@ impl Diagnoser<'_> {
     /// report with a note.
     fn failed(self, recorded: &SeedRun, violation: &Violation, suffix: &str) -> Explained {
         let in_full = || {
+            let mut recorded = Cow::Borrowed(recorded);
+            if recorded.is_in_races && self.fails_without_stalls(&recorded, violation) {
+                recorded.to_mut().is_in_races = false;
+            }
+            let recorded = &*recorded;
             let watched = self.watched(recorded, Some(violation), suffix);
             let recorded = watched.as_ref().unwrap_or(recorded);
             let analysis = self.analysis(recorded, violation);
@@ -281,6 +287,12 @@ impl Diagnoser<'_> {
             report.add(SectionKind::Note, format!("the kit failed while collecting the events, at {fault}"));
             Explained::failed(violation, report)
         })
+    }
+
+    /// True if a failure in a race phase is no race, because the same steps break the same rule if no thread stalls.
+    fn fails_without_stalls(self, failed: &SeedRun, violation: &Violation) -> bool {
+        let control = try_variation(RunSpec { skips_preemptions: true, ..self.run }, failed, None);
+        control.outcome.is_err_and(|other| other.rule == violation.rule)
     }
 
     /// A recorded run with the findings of its diagnostic reruns, if any apply.

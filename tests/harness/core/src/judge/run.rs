@@ -47,12 +47,14 @@ pub(crate) struct RunSpec<'a> {
     pub(crate) scenario: &'a Scenario,
     /// The numbers of the storm faults to keep; `None` keeps all.
     pub(crate) keep: Option<&'a [usize]>,
+    /// True if a race phase resumes each thread at once, instead of stalling it.
+    pub(crate) skips_preemptions: bool,
 }
 
 impl<'a> RunSpec<'a> {
     /// A run with all its faults.
     pub(crate) fn new(test: &'a Test, scenario: &'a Scenario) -> RunSpec<'a> {
-        RunSpec { test, scenario, keep: None }
+        RunSpec { test, scenario, keep: None, skips_preemptions: false }
     }
 }
 
@@ -220,6 +222,7 @@ pub(crate) fn simulate(
     let outputs = Outputs {
         warnings: Warnings::new(run.test.precautions, enforced),
         inspection: inspection.into(),
+        skips_preemptions: run.skips_preemptions,
         ..Outputs::new(trace, selection)
     };
     *RECORDED.lock() = (config.record != Recording::Off).then(|| outputs.trace.clone());
@@ -257,6 +260,8 @@ pub(crate) fn simulate(
             }
             let mut trace = (config.record != Recording::Off).then(|| trace.finish(nodes));
             let outcome = after_obstacle(outcome, outputs.obstacle.lock().take(), trace.as_mut());
+            // A limit on work or memory is reached with or without a stall.
+            let is_in_races = outputs.is_in_races.load(Ordering::Relaxed) && !is_runaway(&outcome);
             let mut cost = steps.max(STEPS_PER_UNIT * diagnostics.work);
             if is_runaway(&outcome) {
                 cost = RUNAWAY_COST;
@@ -277,7 +282,7 @@ pub(crate) fn simulate(
                 postponed: *outputs.postponed.lock(),
                 enforced,
                 is_in_setup: outputs.setups.load(Ordering::Relaxed) > 0,
-                is_in_races: outputs.is_in_races.load(Ordering::Relaxed),
+                is_in_races,
                 is_self_deadlock,
                 unfinished_log_line: diagnostics.unfinished_log_line,
                 muted: Vec::new(),

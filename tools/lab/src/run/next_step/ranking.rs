@@ -4,7 +4,8 @@
 //! is not written yet fail too, and say nothing about the student's code.
 //!
 //! So the earliest task with a failed checkpoint comes first, because later tasks build on it. A timeout or a race can come
-//! from any written task's code, so it gives its task no such precedence. [`Relevance`] decides the rest.
+//! from any written task's code, so it gives its task no such precedence. [`Relevance`] decides the rest, and a race comes
+//! after any plain failure.
 
 use std::collections::BTreeMap;
 
@@ -61,7 +62,9 @@ pub(crate) fn choose<'a>(
         } else {
             grades.failure(&test.id).and_then(|failure| failure.evidence)
         };
-        (relevance, evidence, test.task_order(), failure(grades, test).is_none())
+        let is_race = failure(grades, test).is_some_and(|failure| failure.leads.is_in_races);
+        let relevance = if is_race { relevance.max(Relevance::OtherRule) } else { relevance };
+        (relevance, is_race, evidence, test.task_order(), failure(grades, test).is_none())
     })
 }
 
@@ -233,6 +236,14 @@ mod tests {
         assert_eq!(chosen(2, &[earlier(Act), later()]), "refused_votes_keep_timer");
         let own_rule = ("vote_restriction", SavedFailure::violating("UP_TO_DATE_VOTE", Act));
         assert_eq!(chosen(6, &[earlier(Act), own_rule]), "vote_restriction");
+    }
+
+    #[test]
+    fn a_plain_failure_comes_before_a_race() {
+        let mut race = SavedFailure::violating("NO_PANIC", Line);
+        race.leads.is_in_races = true;
+        let plain = SavedFailure::violating("STANDS_WITHOUT_LEADER", Silence);
+        assert_eq!(chosen(6, &[("resends", race), ("backs_up", plain)]), "backs_up");
     }
 
     #[test]
