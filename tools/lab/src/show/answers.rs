@@ -94,6 +94,7 @@ fn changes_to<'a>(item: &'a Item, before: &'a [Item]) -> Vec<(bool, &'a str)> {
 }
 
 /// Compares what a stage writes in one file with the student's items, each of which comes with the path of its file.
+/// For a design of the student's own, it shows the model instead.
 pub(crate) fn comparison(
     stage: &str,
     answer: &Answer<'_>,
@@ -101,6 +102,15 @@ pub(crate) fn comparison(
     width: usize,
 ) -> String {
     let (stage, path) = (stage.to_uppercase(), answer.path);
+    let model = Vec::from_iter(answer.before.iter().chain(&answer.written));
+    if is_own_design(answer, &model, students) {
+        let opening = format!(
+            "Your {path} shares too few functions with the model solution to compare them.\n\
+             This is what {stage} writes in the model, with its comments.\n"
+        );
+        let code: String = code_of(answer).into_iter().map(|(_, line)| line + "\n").collect();
+        return fitted(&opening, width) + &code;
+    }
     let mut text = fitted(
         &format!(
             "Your {path}, compared with the model solution at the end of {stage}.\n\
@@ -109,7 +119,6 @@ pub(crate) fn comparison(
         ),
         width,
     );
-    let model = Vec::from_iter(answer.before.iter().chain(&answer.written));
     let (mut equal, mut compared) = (Vec::new(), Vec::new());
     for item in answer.written.iter().filter(|item| !item.name.is_empty()) {
         let found = counterpart(item, &model, students);
@@ -136,6 +145,18 @@ pub(crate) fn comparison(
         }
     }
     text
+}
+
+/// True if the student lacks many of a stage's functions, and most of the student's are not the model's. An unfinished
+/// skeleton has only the first property, and one that is further along only the second.
+fn is_own_design(answer: &Answer<'_>, model: &[&Item], students: &[(&str, Item)]) -> bool {
+    let has_counterpart = |item: &&Item| counterpart(item, model, students).is_some();
+    let written: Vec<&Item> = answer.written.iter().filter(|item| !item.name.is_empty()).collect();
+    let own = students.iter().filter(|(_, item)| !item.name.is_empty() && find_todos(&item.text).is_empty());
+    let (known, unknown): (Vec<_>, Vec<_>) =
+        own.partition(|(_, own)| model.iter().any(|item| item.name == own.name));
+    3 * written.iter().copied().filter(has_counterpart).count() < 2 * written.len()
+        && unknown.len() > known.len()
 }
 
 /// The student's version of `item`. It may have moved to another type, provided that its name is unambiguous.
@@ -232,6 +253,17 @@ mod tests {
         let marked =
             "          old();\n\n+         if due {\n+             new();\n+         }\n      }\n  }\n";
         assert!(text(true).contains(marked) && text(true).ends_with("2b 6 --apply\n"), "{}", text(true));
+    }
+
+    #[test]
+    fn a_design_with_other_functions_gets_the_commented_model() {
+        let model =
+            "impl State {\n    fn start() {}\n\n    /// Why.\n    fn helper() {\n        // How.\n    }\n}\n";
+        let answer = Answer { path: "raft.rs", before: Vec::new(), written: items(model).unwrap() };
+        let own = items("impl Core { fn start() {} fn step() {} fn tick() {} }").unwrap();
+        let students: Vec<_> = own.into_iter().map(|item| ("raft.rs", item)).collect();
+        let text = comparison("2d", &answer, &students, 200);
+        assert_eq!(text.split_once("\n\n").unwrap().1, model);
     }
 
     #[test]

@@ -30,7 +30,7 @@ The answers form one model solution of all stages, for self-study. A kit has the
 Without arguments, it shows the answer to the task that you are working on: what the task must achieve in any \
 design, and then whole functions. On a terminal, a margin marks the new lines. `cargo lab answer 2b 3` shows the answer to \
 task 3 of 2B. `cargo lab answer 2b` compares your code with the model solution at the end of 2B, \
-function by function, so it reveals all of that stage's answers.
+function by function, so it reveals all of that stage's answers. If few functions match, it shows the model with its comments.
 
 An answer builds on the stages that its own stage needs. It also keeps the code of other tasks whose checkpoints \
 you have passed, so you can take the optional stages in any order.
