@@ -18,6 +18,9 @@ pub struct Unwritten<'a> {
 }
 
 impl<'a> Unwritten<'a> {
+    /// The task of a `todo!()` without a message, as labrpc words it.
+    pub const NO_MESSAGE: &'static str = "the missing code";
+
     /// The `task` that remains to be done at `place`.
     pub fn new(place: &'a str, task: &'a str) -> Unwritten<'a> {
         Unwritten { place, task }

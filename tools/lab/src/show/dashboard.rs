@@ -95,7 +95,13 @@ impl Dashboard<'_> {
             return format!("{id} {title}   from the answer");
         }
         let is_outdated = passed.iter().any(|test| !self.screen.grades.tests.contains_key(&test.id));
-        let age = if is_outdated { " (old)" } else { "" };
+        // Long tests that wait have lost no points.
+        let waiting = all.iter().filter(|test| !test.is_checkpoint && !grades.has_passed(&test.id)).count();
+        let age = match waiting {
+            _ if is_outdated => " (old)".into(),
+            1.. if self.screen.do_long_tests_wait => format!(", {waiting} not run"),
+            _ => String::new(),
+        };
         format!(
             "{id} {title}   {task} [{bar}]   {}/{} tests   {scored}/{possible} points{age}",
             passed.len(),
@@ -124,6 +130,13 @@ impl Dashboard<'_> {
     }
 }
 
+/// A stage's tests in the order of the list: by the task after which they pass.
+pub(crate) fn listed<'a>(catalog: &'a Catalog, stage: &'a str) -> impl Iterator<Item = &'a Test> {
+    let mut tests: Vec<&Test> = catalog.tests_of(stage).collect();
+    tests.sort_by_key(|test| test.task_order());
+    tests.into_iter()
+}
+
 /// A test's line in the list. It has a result only if `saved` has a grade for it.
 pub(crate) fn list_row(test: &Test, saved: &Statuses, has_cursor: bool) -> String {
     let result = match saved.tests.get(&test.id) {
@@ -137,7 +150,7 @@ pub(crate) fn list_row(test: &Test, saved: &Statuses, has_cursor: bool) -> Strin
             _ => "FAIL",
         },
     };
-    let task = test.owning_task.map(|task| format!("task {task}: ")).unwrap_or_default();
+    let task = test.due_task().map(|task| format!("task {task}: ")).unwrap_or_default();
     format!(
         "{} {result:<4}  {:<26} {task}{}\n",
         if has_cursor { '>' } else { ' ' },

@@ -171,4 +171,11 @@ mod tests {
             violation_of(&Failure { at: Duration::ZERO, cause: Cause::Panic { place, message } }, None);
         assert_eq!(found.seen, "write this next, in labkv/src/server.rs: 3D: `swap`");
     }
+
+    #[test]
+    fn a_bare_todo_has_the_task_that_screens_expect() {
+        let place = Place { thread: "node S0 thread 'start'".into(), line: "labraft/src/raft.rs:9:9".into() };
+        let cause = Cause::Panic { place, message: "not yet implemented".into() };
+        assert_eq!(cause.unwritten(), Some(Unwritten::NO_MESSAGE));
+    }
 }

@@ -1,6 +1,6 @@
 //! Describes the next step, for `cargo lab`, `cargo lab test` and `cargo lab watch`.
 
-use labgrading::{Stage, Test};
+use labgrading::{Stage, Test, Unwritten};
 
 use super::{Place, Position, Work, failure, is_task_started, teaches};
 use crate::kit::prerequisites::builds_on;
@@ -104,6 +104,7 @@ impl<'a> Work<'a> {
             Some((location, text)) if self.version.todos.iter().any(|todo| todo.text == text) => {
                 format!("Replace the `todo!` at {location}\n      {text}")
             }
+            Some((location, Unwritten::NO_MESSAGE)) => format!("Replace the `todo!()` at {location}"),
             // The skeletons have no `todo!` for a method with a default body.
             Some((location, text)) => format!("Write this in {location}\n      {text}"),
             None => match self.current.failure(id) {

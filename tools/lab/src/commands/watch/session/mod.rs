@@ -179,7 +179,7 @@ impl<'a> Session<'a> {
                 self.show(Pane::List(moved(firsts, |first| first.stage() == test.stage(), step)));
             }
             (&Pane::List(test), _) if lines != 0 => {
-                let tests = self.catalog.tests_of(test.stage());
+                let tests = dashboard::listed(self.catalog, test.stage());
                 self.set_pane(Pane::List(moved(tests, |other| other.id == test.id, lines)));
             }
             _ if lines != 0 => self.scroll = self.scroll.saturating_add_signed(lines),
@@ -339,8 +339,9 @@ impl<'a> Session<'a> {
         let mut keys = match self.pane {
             Pane::Main => self.keys(),
             Pane::List(cursor) => {
-                let row =
-                    self.catalog.tests_of(cursor.stage()).position(|test| test.id == cursor.id).unwrap_or(0);
+                let row = dashboard::listed(self.catalog, cursor.stage())
+                    .position(|test| test.id == cursor.id)
+                    .unwrap_or(0);
                 self.scroll = self.scroll.clamp((row + 1).saturating_sub(self.height), row);
                 stage = self.catalog.stage(cursor.stage()).unwrap_or(stage);
                 LIST_KEYS.into()
@@ -372,7 +373,7 @@ impl<'a> Session<'a> {
                 terminal::fitted(&format!("{purpose}{output}"), width)
             }
             Pane::List(cursor) => {
-                let tests = self.catalog.tests_of(cursor.stage());
+                let tests = dashboard::listed(self.catalog, cursor.stage());
                 tests
                     .map(|test| dashboard::list_row(test, &self.screen.grades, test.id == cursor.id))
                     .collect()
