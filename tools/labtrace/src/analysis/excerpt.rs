@@ -1,4 +1,7 @@
 //! Builds the outline for a piece of evidence: a row for each statement of its call. It has no source text yet.
+//!
+//! For example, a wrong vote gets the rows of `request_vote` and its helpers, up to the reply. Each row has its values, such as
+//! `3 < 3 is false`, and its changes, such as `voted_for: None -> Some(1)`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -8,9 +11,10 @@ use super::deciding::Deciding;
 use super::effects::{self, Effect};
 use super::piece::Evidence;
 use super::positions::{Position, step};
-use super::question::Question;
+use super::question::{Question, Symptom};
 use super::stack;
 use crate::execution::{SourceFile, function_at, split};
+use crate::meaning::Subject;
 use crate::report::{Annotation, CallOutline, Excerpt, OutlineFile, OutlineRow, Row, Section, SectionKind};
 use crate::steps::{Frame, Step};
 use crate::trace::Trace;
@@ -122,11 +126,18 @@ fn outline<'a>(
         node_at.insert(at, (node, outer.is_some()));
     }
     let mut folded_changes = BTreeMap::new();
+    let is_about_timers = question.symptom == Symptom::Timeout
+        && question.subjects.first() <= Some(&Subject::Timer)
+        || question.subjects.contains(&Subject::Timer);
     for (at, effect) in effects {
         let Some(&(node, is_folded)) = node_at.get(&at) else { continue };
         match effect {
             // Under a rule about a service, Raft's own changes would bury the service's.
             Effect::Change(field, _) if is_folded && field.is_rafts() && question.is_above_raft() => {}
+            // Most handlers reset a timer, which matters only to rules about elections.
+            Effect::Change(field, _) if field.subject(true) == Subject::Timer && !is_about_timers => {
+                tree.nodes[node].row.is_write = false;
+            }
             Effect::Change(field, text) => {
                 // A folded loop may change a field in every iteration.
                 let changes = &mut tree.nodes[node].row.changes;

@@ -1,4 +1,7 @@
 //! How the rows of an outline depend on each other, and which of them a report shows. Rows are identified by their indexes.
+//!
+//! For example, a report is about `self.commit = n`, in a helper of a handler. It shows the way from the handler to that helper,
+//! the condition before the write, and the `let` that computed `n`. An earlier helper that reset a timer gets no rows.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -8,9 +11,10 @@ use crate::steps::SiteKind;
 use crate::syntax::StatementKind;
 
 impl CallOutline {
-    /// The rows that a report shows: those of the calls in progress, and of the helpers that wrote a field, made the last
-    /// decision, or computed the reply. Routine rows and earlier iterations are left out, but an exit, or the first row of a branch,
-    /// keeps its condition.
+    /// The rows that a report shows: those of the calls in progress, and of the helpers that made the last decision or computed
+    /// the reply. Without a key, any write may be the wrong one, so helpers that wrote a field are shown too.
+    ///
+    /// Routine rows and earlier iterations are left out, but an exit, or the first row of a branch, keeps its condition.
     pub(crate) fn shown(&self) -> BTreeSet<usize> {
         let running = self.running_callers();
         let deciding = self.deciding_rows();
@@ -18,11 +22,16 @@ impl CallOutline {
         let mut shown: BTreeSet<usize> = self.essential().flat_map(|row| self.stack(row)).collect();
         for (index, row) in self.rows.iter().enumerate() {
             let is_open = row.caller.is_none_or(|caller| {
-                let has_decided = deciding.contains(&caller) && !self.is_operand(index, caller);
+                // A getter's body matters only if it is the whole condition.
+                let is_whole_condition = self.rows[caller].is_decision() && !self.has_operands(caller);
+                let has_decided = deciding.contains(&caller)
+                    && !self.is_operand(index, caller)
+                    && (is_whole_condition || !self.is_in_getter(index));
                 let is_source =
                     sources.contains(&caller) && row.returns_value && !self.is_operand(index, caller);
+                let has_written = self.key.is_none() && self.is_in_writer(index);
                 shown.contains(&caller)
-                    && (running.contains(&caller) || has_decided || is_source || self.is_in_writer(index))
+                    && (running.contains(&caller) || has_decided || is_source || has_written)
             });
             if is_open && !self.is_routine(index) && !self.is_repeated_later(index) {
                 shown.insert(index);
@@ -32,7 +41,32 @@ impl CallOutline {
             }
         }
         self.close_repeated_calls(&mut shown);
+        self.drop_silent_rows(&mut shown);
         shown
+    }
+
+    /// Leaves out the rows without a value or an effect, except in the functions that decide the outcome.
+    fn drop_silent_rows(&self, shown: &mut BTreeSet<usize>) {
+        let mut decisive: Vec<usize> = self.essential().chain(self.reply).collect();
+        decisive.extend(self.deciding_rows().into_iter().flat_map(|row| self.within(row)));
+        decisive.extend(self.sources_of_reply());
+        let kept: BTreeSet<usize> = decisive.into_iter().flat_map(|row| self.siblings(row)).collect();
+        for index in (0..self.rows.len()).rev().filter(|index| !kept.contains(index)) {
+            let row = &self.rows[index];
+            let is_plain =
+                row.values.is_empty() && row.remarks.is_empty() && row.kind() != StatementKind::Exit;
+            let has_more =
+                |inner: usize| self.rows[inner].has_effect() || (inner != index && shown.contains(&inner));
+            if is_plain && !self.within(index).any(has_more) {
+                shown.remove(&index);
+            }
+        }
+    }
+
+    /// True if the call to which `row` belongs only looks a value up: it tests nothing, names nothing, and changes nothing.
+    fn is_in_getter(&self, row: usize) -> bool {
+        let mut rows = self.siblings(row).flat_map(|sibling| &self.rows[self.within(sibling)]);
+        rows.all(|row| !row.has_effect() && row.values.iter().all(|value| value.site.kind == SiteKind::Arm))
     }
 
     /// Leaves one call open of those that took the same path through a function: the first, unless the report is about another.
@@ -171,8 +205,11 @@ impl CallOutline {
 
     /// True for the only row of a helper that decides nothing, if its `caller` shows the values that it has compared.
     fn is_operand(&self, row: usize, caller: usize) -> bool {
-        let has_operands = self.rows[caller].values.iter().any(|value| value.site.kind == SiteKind::Operand);
-        has_operands && !self.rows[row].is_decision() && self.siblings(row).count() == 1
+        self.has_operands(caller) && !self.rows[row].is_decision() && self.siblings(row).count() == 1
+    }
+
+    fn has_operands(&self, row: usize) -> bool {
+        self.rows[row].values.iter().any(|value| value.site.kind == SiteKind::Operand)
     }
 
     /// True if the call to which `row` belongs has written a field, perhaps through a helper. The field need not be watched.
