@@ -68,7 +68,7 @@ fn snapshot_size(test: Graded) {
         for server in 0..3 {
             let bytes = kv.snapshot_bytes(server);
             kv.servers.expect(
-                rule::SNAPSHOT_IS_SMALL,
+                kv.servers.about(rule::SNAPSHOT_IS_SMALL, [server]),
                 format_args!(
                     "a snapshot with two short values and one client is at most {SNAPSHOT_BYTES_MAX} bytes"
                 ),

@@ -80,7 +80,7 @@ impl Script {
     }
 }
 
-fn question(ms: u64) -> Question<'static> {
+pub(crate) fn question(ms: u64) -> Question<'static> {
     Question {
         group: None,
         moment: moment(ms),
@@ -116,7 +116,7 @@ fn only_what_can_have_led_to_a_failure_is_told_and_late_messages_where_they_arri
     let told = trace.events_before(moment(100)).lines;
     let expected = [
         "0.001000  S1 -> S2  RequestVote term 1, no entries",
-        "0.002000  S2 -> S1  vote granted, term 1",
+        "0.002000  S2 -> S1  vote granted, term 1, not delivered yet",
         "0.100000  S2 <- S0  RequestVote term 1, no entries, sent at 0.003000",
         "0.100000  S2 -> S0  vote granted, term 1",
     ];
@@ -346,8 +346,8 @@ fn elections_that_scripted_peers_deny_share_their_lines() {
         script.reply(term, call, 1, 0, &format!("reply {term}"), term == 4);
     }
     let expected = [
-        "0.001000  S0 -> S1  RequestVote term 1, no entries (3 times, up to term 3)",
-        "0.001000  S1 -> S0  reply 1 (3 times, up to term 3)",
+        "0.001000  S0 -> S1  RequestVote term 1, no entries (3 times, last in term 3)",
+        "0.001000  S1 -> S0  reply 1 (3 times, last in term 3)",
         "0.004000  S0 -> S1  RequestVote term 4, no entries",
         "0.004000  S1 -> S0  reply 4",
     ];

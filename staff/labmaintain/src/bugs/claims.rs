@@ -86,6 +86,12 @@ impl Claims<'_> {
         for index in messages {
             involved.extend([events[index].node, events[index].other]);
         }
+        // A damaged snapshot or shard has come from the server that made the copy.
+        if let Some(copy) = self.report.section(SectionKind::Copy) {
+            involved.extend(
+                self.trace.names.iter().position(|name| copy.title.starts_with(&format!("{name}'s "))),
+            );
+        }
         for row in self.rows(SectionKind::Code) {
             if let Row::Excerpt(excerpt) = row
                 && let Some(node) = excerpt.outline.node.filter(|node| !involved.contains(node))

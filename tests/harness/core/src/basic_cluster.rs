@@ -72,6 +72,7 @@ impl BasicCluster {
             if self.control.fault_free_since().is_some_and(|since| world.now() - since > OPERATION_WITHIN) {
                 let (client, seconds) = (task.call, OPERATION_WITHIN.as_secs());
                 let seen = format!("C{client}'s operation has not returned after {seconds} s without faults");
+                context.involve(rule::OPERATION_RETURNS, [task.node]);
                 context.fail(rule::OPERATION_RETURNS, format!("C{client}'s operation returns"), seen);
             }
             thread::sleep(POLL_INTERVAL);
@@ -91,6 +92,7 @@ impl SystemUnderTest for BasicCluster {
             && self.control.is_up(server)
         {
             let seen = format!("S{server} did not start within {} s", ANSWER_WITHIN.as_secs());
+            self.control.context.about(rule::MAKE_RETURNS, [server]);
             self.control.context.fail(rule::MAKE_RETURNS, format!("S{server} starts"), seen);
         }
     }

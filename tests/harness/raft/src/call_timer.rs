@@ -27,7 +27,7 @@ impl CallTimer<'_> {
         let CallTimer { context, server, begun } = self;
         let took = CallTimer::start(context, server).begun.saturating_sub(begun);
         if took > RAFT_CALL_WITHIN {
-            context.involve_server(rule, server);
+            context.about(rule, [server]);
             context.report(Violation::new(
                 rule,
                 format!("S{server}'s `{function}` returns within {} ms", RAFT_CALL_WITHIN.as_millis()),

@@ -1,5 +1,7 @@
 //! Unusual behaviour that is evident from a full trace but not from a short list of events.
 //!
+//! For example: "S2 rejected 4330 requests in a row from S1, all with prev 55@36."
+//!
 //! An anomaly is reported as an observation, never as the cause of the failure, because the trace does not show a
 //! server's memory. Anomalies that a fault could explain are reported only if they occur after the last fault.
 
@@ -7,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
+use super::threads::span;
 use crate::describe::seconds;
 use crate::event::{Event, EventKind, Message, Payload, Term};
 use crate::outline::{Entries, Outline};
@@ -25,6 +28,11 @@ const REJECTIONS_MIN: usize = 10;
 
 /// Longer than any heartbeat interval in use.
 const LONG_SILENCE: Duration = Duration::from_millis(600);
+
+/// The number of heartbeats over which their interval is measured.
+const HEARTBEATS: u32 = 200;
+
+const ROUND_TRIP_MIN: Duration = Duration::from_millis(1);
 
 /// Describes, in full sentences, how the servers on `nodes` deviated from Raft up to time `at`. If `is_silence`
 /// is set, this includes behaviour that merely delays the cluster.
@@ -49,6 +57,7 @@ pub(super) fn anomalies(trace: &Trace, nodes: Range<usize>, at: Duration, is_sil
         found.push(stale.or_else(|| strongest(&|node| search.neglected_follower(node))));
         found.push(strongest(&|node| search.unannounced_terms(node)));
         found.push(strongest(&|node| search.repeated_rejection(node)));
+        found.push(strongest(&|node| search.frequent_heartbeats(node)));
     }
     found.into_iter().flatten().collect()
 }
@@ -250,6 +259,22 @@ impl<'a> Search<'a> {
         let text =
             format!("{follower} rejected {count} requests in a row from {name}, all with prev {previous}.");
         Some(Anomaly { rank: count as u128, text })
+    }
+
+    /// The interval of the server's last heartbeats to one follower, if they follow each other faster than any reply can arrive.
+    fn frequent_heartbeats(&self, node: usize) -> Option<Anomaly> {
+        let mut heartbeats = self.events.iter().rev().filter_map(|event| match request_in(event)? {
+            (message, Outline::Append { entries, .. }) if event.node == node && entries.is_empty() => {
+                Some((message.to, event.at))
+            }
+            _ => None,
+        });
+        let (follower, last) = heartbeats.next()?;
+        let (_, first) = heartbeats.filter(|(to, _)| *to == follower).nth(HEARTBEATS as usize - 1)?;
+        let interval = (last - first) / HEARTBEATS;
+        let (name, follower) = (self.name(node), self.name(follower));
+        let text = format!("{name} sent {follower} a heartbeat every {}.", span(interval));
+        (interval < ROUND_TRIP_MIN).then_some(Anomaly { rank: last.as_nanos(), text })
     }
 
     /// The peers of a server that were up and not partitioned from it just before the failure.

@@ -1,6 +1,8 @@
 //! Chooses the call that a failure is shown with. Each choice follows from the check or from a recorded fact, and if there
 //! is neither, no code is shown.
 //!
+//! For example, a server grants a second vote. The reply is the wrong output, so the report shows the handler that produced it.
+//!
 //! | the violation | the call |
 //! |---|---|
 //! | a panic, or a line that the simulator names | the one that reached that statement |
@@ -38,19 +40,20 @@ const OUTLINES_MAX: usize = 2;
 pub(super) fn choose(
     trace: &Trace,
     question: Question<'_>,
-    node: usize,
+    node: Option<usize>,
     find: impl FnOnce() -> Vec<Evidence>,
 ) -> Vec<Evidence> {
     let (at, has_line) = (question.moment.at, question.line.is_some());
     let rejected = rejected_call(trace, at).filter(|_| !has_line).and_then(|call| method_call(trace, call));
-    let mut evidence = Vec::from_iter(decrease(trace, question, node).filter(|_| !has_line));
+    let mut evidence =
+        Vec::from_iter(node.filter(|_| !has_line).and_then(|node| decrease(trace, question, node)));
     // If another node was waiting for that call's effect, either may be at fault.
     let is_alone = rejected.is_some()
         && (question.symptom != Symptom::Timeout
-            || rejected_call(trace, at).is_some_and(|call| call.node == node));
+            || rejected_call(trace, at).is_some_and(|call| Some(call.node) == node));
     evidence.extend(rejected.into_iter().chain(if is_alone { Vec::new() } else { find() }));
     if evidence.is_empty() && question.is_action && question.witness.is_none() {
-        evidence.extend(last_write(trace, question, node, at));
+        evidence.extend(node.and_then(|node| last_write(trace, question, node, at)));
     }
     complete(trace, question, evidence)
 }
@@ -104,7 +107,7 @@ pub(super) fn direct(
         return behind_event(trace, question, event);
     }
     let lost = futile.first().and_then(|_| abandoned_snapshot(trace, question));
-    let input = question.input.and_then(|input| last_input(trace, input, nodes[0], at));
+    let input = question.input.and_then(|input| last_input(trace, input, *nodes.first()?, at));
     let mut handled: Vec<Evidence> =
         lost.iter().chain(futile).flat_map(|&input| handling(trace, input)).collect();
     if let Some(input) = input
@@ -118,7 +121,7 @@ pub(super) fn direct(
         Some(Obstacle::Pending(wait)) => waiting_thread(trace, wait),
         None if is_timeout => {
             let exited = nodes.iter().find_map(|&node| exit(trace, exited_thread(trace, node, at)?));
-            exited.or_else(|| late_reply(trace, last_reply(trace, nodes[0], at)?))
+            exited.or_else(|| late_reply(trace, last_reply(trace, *nodes.first()?, at)?))
         }
         None => None,
     })
@@ -208,6 +211,7 @@ pub(super) fn delay(trace: &Trace, question: Question<'_>, line: &str) -> Option
     let is_meant = |wait: &&Wait| {
         wait.line.as_deref() == Some(line)
             && wait.since <= question.moment.at
+            && wait.kind != WaitKind::Stall
             && (wait.has_timed_out || wait.kind == WaitKind::Sleep)
     };
     let wait = trace.execution.waits.iter().rfind(is_meant).filter(|_| !trace.execution.is_rafts(line))?;

@@ -1,4 +1,6 @@
 //! Finds the last input of the kind that a rule names.
+//!
+//! For example, a leader that does not step down is shown with the last message that brought it a higher term.
 
 use std::time::Duration;
 
@@ -23,7 +25,12 @@ pub(super) fn last_input(trace: &Trace, input: Input, node: usize, at: Duration)
             _ => sending.is_some_and(|sending| is_message_of(trace, input, sending)),
         };
         term = term.max(term_in(event).unwrap_or(0));
-        last = if is_input {
+        // A snapshot that is sent again finds its work done, or not done, by the first.
+        let is_resent = input == Input::Snapshot
+            && last
+                .zip(sending)
+                .is_some_and(|(last, sending)| trace.events[trace.send_event(last)].text == sending.text);
+        last = if is_input && !is_resent {
             Some(index)
         } else {
             last.filter(|_| !matches!(event.deed, EventKind::Started(_)))

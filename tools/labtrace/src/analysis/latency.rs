@@ -1,5 +1,7 @@
 //! Where the time of a slow operation went: the waits on its critical path.
 //!
+//! For example, a get took 511 ms. Its handler stalled for 11 ms, and then waited 499 ms for a message until it timed out.
+//!
 //! The path is followed backwards from the operation's end. A wait that another thread or a message has ended leads to
 //! that thread or to the sender. Any other wait, such as a sleep or a timeout, accounts for its own time.
 
@@ -7,7 +9,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::question::Question;
+use super::question::{Question, Symptom};
 use super::rows::located;
 use super::threads::{span, thread_row};
 use super::threads::{thread_name, waited};
@@ -69,6 +71,15 @@ pub(super) fn slow_operation(trace: &Trace, question: Question<'_>) -> Option<Se
         span(took)
     );
     (!rows.is_empty()).then(|| Section::new(SectionKind::Time, title, rows))
+}
+
+/// The node of the slowest operation that a limit on latency has measured.
+pub(super) fn slow_node(trace: &Trace, question: Question<'_>) -> Option<usize> {
+    if question.symptom != Symptom::Latency {
+        return None;
+    }
+    let (last, ..) = slowest(trace, question)?;
+    Some(trace.execution.threads[last.thread].node)
 }
 
 /// The handler or the call of the test at whose end the check has failed.

@@ -1,5 +1,8 @@
 //! The analyses of a failed run. Each is a function from a trace and a [`Question`] to rows or sections of a report.
 //!
+//! For example, a check finds that S0 has voted twice. `subjects` names S0, `evidence` chooses the call that gave the second vote,
+//! `excerpt` outlines it, and `reads` adds the last change of `voted_for`, which that call has read.
+//!
 //! Every row is a recorded fact; only their selection is heuristic.
 
 mod anomalies;
@@ -37,6 +40,7 @@ mod setup;
 mod shard_table;
 mod stack;
 mod stalls;
+mod subjects;
 #[cfg(test)]
 mod tests;
 mod threads;
@@ -56,12 +60,12 @@ use self::reads::Reads;
 pub use self::selection::{Selection, select};
 pub(crate) use self::service::shard_states::{Doubt, Lock, ShardStates};
 pub use self::stack::describe_call;
+use self::subjects::subjects;
 pub use self::threads::describe_idle;
 pub use self::wake_ups::{note_lost_wake_up, wake_ups_to_try};
-use crate::event::{Direction, Payload};
+use crate::event::{Direction, EventKind};
 use crate::execution::Rejected;
 use crate::groups::{Group, PLAIN};
-use crate::meaning::Subject;
 use crate::report::{Row, Section, SectionKind};
 use crate::trace::Trace;
 
@@ -81,7 +85,7 @@ pub struct Analysis {
     pub events: Vec<(usize, String)>,
     /// The failing event, after its inferred causes.
     pub chain: Vec<usize>,
-    /// The nodes involved, most relevant first.
+    /// The nodes that the check has named, most relevant first. There may be none.
     pub nodes: Vec<usize>,
     /// The step that the failure is shown with.
     pub focus: Option<Position>,
@@ -91,21 +95,21 @@ pub struct Analysis {
     pub is_blocked: bool,
 }
 
-/// What the threads of the suspected `nodes` did, if the symptom calls for that.
+/// What the threads of `nodes` did, if the symptom calls for that.
 fn thread_section(trace: &Trace, question: Question<'_>, nodes: &[usize]) -> Option<Section> {
     match question.symptom {
         Symptom::Other => None,
         Symptom::Timeout => Some(threads::waiting_threads(trace, question, nodes)),
         Symptom::Latency => latency::slow_operation(trace, question)
             .or_else(|| Some(threads::waiting_threads(trace, question, nodes))),
-        Symptom::Misorder => threads::delivering_threads(trace, question, nodes[0]),
+        Symptom::Misorder => threads::delivering_threads(trace, question, *nodes.first()?),
     }
 }
 
 /// The code of a slow operation's longest wait.
 fn longest_wait(trace: &Trace, question: Question<'_>, threads: Option<&Section>) -> Option<piece::Evidence> {
-    let wait = threads.filter(|section| section.kind == SectionKind::Time)?.rows.first()?.source()?;
-    evidence::delay(trace, question, &wait.location)
+    let rows = &threads.filter(|section| section.kind == SectionKind::Time)?.rows;
+    rows.iter().filter_map(Row::source).find_map(|wait| evidence::delay(trace, question, &wait.location))
 }
 
 /// Runs every analysis that applies to a failure.
@@ -117,13 +121,16 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     ranked.retain(|event| !stuck.as_ref().is_some_and(|stuck| stuck.includes(trace, event.index)));
     let witnessed = question.witness.map(|witness| witness::select(trace, question, witness));
     let witnessed = witnessed.filter(|selection| !selection.lines.is_empty());
-    let nodes = match &witnessed {
-        Some(selection) => suspects(trace, question, &selection.lines.keys().copied().collect::<Vec<_>>()),
-        None => suspects(trace, question, &chain),
-    };
+    let of_witness: Vec<usize> =
+        witnessed.iter().flat_map(|selection| selection.lines.keys().copied()).collect();
+    let nodes = subjects(trace, question, &of_witness);
+    let subject = nodes.first().copied();
     let threads = thread_section(trace, question, &nodes);
     let replicas = service::replicas(trace, question);
-    let mut service = replicas.as_ref().and_then(|replicas| service::explain(replicas, question, nodes[0]));
+    let mut service = replicas
+        .as_ref()
+        .zip(subject)
+        .and_then(|(replicas, node)| service::explain(replicas, question, node));
     let (life, copy) =
         service.as_mut().map_or((None, None), |service| (service.life.take(), service.copy.take()));
     let misuse = service.as_mut().and_then(|service| service.anomaly.take());
@@ -131,22 +138,31 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         Symptom::Timeout => threads::obstacle(trace, question, &nodes),
         _ => None,
     };
-    let direct = || {
-        let (event, futile) =
-            (rejected_event(trace, question, &chain), stuck.as_ref().map_or(&[][..], |stuck| &stuck.futile));
-        longest_wait(trace, question, threads.as_ref()).map_or_else(
-            || evidence::direct(trace, question, &nodes, obstacle, event, futile),
-            |wait| vec![wait],
-        )
+    let find = |service: Option<service::Explanation>| {
+        let delay = longest_wait(trace, question, threads.as_ref());
+        match (delay, service) {
+            (Some(delay), _) => vec![delay],
+            (None, Some(service)) => service.evidence,
+            (None, None) if nodes.is_empty() && question.line.is_none() => Vec::new(),
+            (None, None) => {
+                let futile = stuck.as_ref().map_or(&[][..], |stuck| &stuck.futile);
+                evidence::direct(
+                    trace,
+                    question,
+                    &nodes,
+                    obstacle,
+                    rejected_event(trace, question, &chain),
+                    futile,
+                )
+            }
+        }
     };
     let evidence = match (service, question.witness) {
         (_, Some(Witness::Lock { parties, .. })) if !parties.is_empty() => {
             lock::evidence(trace, parties, moment.at)
         }
         (Some(service), _) if service.blames_a_vote => evidence::complete(trace, question, service.evidence),
-        (service, _) => evidence::choose(trace, question, nodes[0], || {
-            service.map_or_else(direct, |service| service.evidence)
-        }),
+        (service, _) => evidence::choose(trace, question, subject, || find(service)),
     };
     let mut code: Vec<_> =
         evidence.iter().filter_map(|evidence| excerpt::code(trace, question, evidence)).collect();
@@ -158,7 +174,7 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         (Some((life, replicas)), _) => life.section(replicas, &reads),
         (None, Some(selection)) => selection.section(trace, &reads),
         (None, None) => {
-            let ranking = Ranking::new(trace, question, nodes[0], &chain, &reads);
+            let ranking = Ranking::new(trace, question, subject, &chain, &reads);
             let count =
                 source_lines_left(trace, question, threads.as_ref()).saturating_sub(reads.change_rows() / 2);
             let rows = events::with_facts(trace, ranked, &ranking, count, reads.change_rows());
@@ -174,15 +190,16 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     let is_ignored = |line: &str| {
         line.starts_with(HARNESS) || (has_life && !code.is_empty() && trace.execution.is_rafts(line))
     };
-    let stalls = stalls::stalls(trace, group, moment.at, is_ignored, &reported);
+    let mut involved = nodes.clone();
+    involved.extend(reported.iter().filter(|_| subject.is_some()).map(|&event| trace.events[event].node));
+    let stalls = stalls::stalls(trace, question, &involved, is_ignored, &reported);
     let is_timeout = question.symptom == Symptom::Timeout;
     // A request's life says all that matters about a wrong result.
     let has_tables = !has_life || is_timeout;
     // The events of attempts have their requests, and the lock's clients send some all the time.
-    let is_retrying = is_timeout
-        && !has_life
-        && trace.is_client(nodes[0])
-        && question.witness.is_none_or(|witness| *witness == Witness::Migrations);
+    let is_retrying =
+        is_timeout && !has_life && question.witness.is_none_or(|witness| *witness == Witness::Migrations);
+    let retrying = subject.filter(|&node| is_retrying && trace.is_client(node));
     let cluster =
         Group { letter: PLAIN, first: 1, servers: if question.is_scripted { 1 } else { trace.servers } };
     // Raft's state has no bearing on a service's wrong result.
@@ -193,7 +210,7 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         copy,
         stack::stack(trace, question),
         threads,
-        is_retrying.then(|| retries::retries(trace, nodes[0], moment.at)).flatten(),
+        retrying.and_then(|client| retries::retries(trace, client, moment.at)),
         wake_ups::lost_wake_up(trace, moment.at),
         Some(Section::new(SectionKind::Stalled, "by the operating system before the failure", stalls))
             .filter(|_| evidence.iter().all(|one| one.stall.is_none())),
@@ -217,11 +234,7 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         sections: setup::setup(trace, moment.at).into_iter().chain(tables).chain(notes).collect(),
         events,
         chain,
-        nodes: if trace.is_scripted || question.moment.node.is_some() || !trace.involved.nodes.is_empty() {
-            nodes
-        } else {
-            Vec::new()
-        },
+        nodes,
         focus,
         location: question.line.map(|line| evidence::without_column(line).into()),
     }
@@ -238,6 +251,18 @@ fn rejected_event(trace: &Trace, question: Question<'_>, chain: &[usize]) -> Opt
     }
     if question.witness.is_some() || (question.is_above_raft() && !trace.requests.list.is_empty()) {
         return None;
+    }
+    // A limit on costs is checked on the thread whose message or save exceeds it.
+    if !question.is_action && question.symptom == Symptom::Other {
+        let checker = trace.execution.threads.get(trace.involved.thread).map_or(0, |thread| thread.node);
+        let last =
+            trace.events.iter().rposition(|event| event.node == checker && event.at == question.moment.at);
+        if let Some(output) = last.filter(|&last| {
+            trace.execution.nodes.contains(&checker)
+                && matches!(trace.events[last].deed, EventKind::Sent(_) | EventKind::Saved(_))
+        }) {
+            return Some(output);
+        }
     }
     // A script checks what it has received, whereas a cluster's checks see each event as it occurs.
     let last =
@@ -261,30 +286,4 @@ fn source_lines_left(trace: &Trace, question: Question<'_>, threads: Option<&Sec
     let named = BTreeSet::from_iter(sources.map(|source| &source.location)).len();
     let saved = if trace.execution.statements.is_empty() { 0 } else { TRACED_SAVING };
     question.source_lines.saturating_sub(named + saved).max(1)
-}
-
-/// The nodes that the check has named, or else one that took part in `events`. Never empty.
-fn suspects(trace: &Trace, question: Question<'_>, events: &[usize]) -> Vec<usize> {
-    let FailurePoint { at, node, .. } = question.moment;
-    let before = &trace.events[..trace.events.partition_point(|event| event.at <= at)];
-    let is_real = |&node: &usize| {
-        node > 0 && (node == 1 || !trace.is_scripted || trace.execution.nodes.contains(&node))
-    };
-    let is_meant =
-        |&node: &usize| is_real(&node) && trace.is_client(node) == (question.subjects == [Subject::Client]);
-    let mut named =
-        Vec::from_iter(node.into_iter().chain(trace.involved.nodes.iter().copied()).filter(is_real));
-    named.dedup();
-    if !named.is_empty() {
-        return named;
-    }
-    let leaders = before.iter().rev().filter(|event| {
-        question.group.is_none_or(|group| group.has(event.node))
-            && event.message().is_some_and(
-                |message| matches!(&message.said, Payload::Request(request) if request.is_leaders()),
-            )
-    });
-    let all =
-        events.iter().rev().map(|&index| &trace.events[index]).chain(leaders).chain(before.iter().rev());
-    vec![all.map(|event| event.node).find(is_meant).unwrap_or(1.min(trace.names.len().saturating_sub(1)))]
 }

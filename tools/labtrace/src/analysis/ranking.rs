@@ -69,8 +69,8 @@ pub(super) struct Ranking<'a> {
     trace: &'a Trace,
     subjects: &'a [Subject],
     is_above_raft: bool,
-    /// The node that failed.
-    node: usize,
+    /// The node that failed, if the check has named one.
+    node: Option<usize>,
     /// The send events of the messages that led to the failure, and the other events that did.
     chain: BTreeSet<usize>,
     /// The numbers of events and of updates up to the failure.
@@ -84,7 +84,7 @@ impl<'a> Ranking<'a> {
     pub(super) fn new(
         trace: &'a Trace,
         question: Question<'a>,
-        node: usize,
+        node: Option<usize>,
         chain: &[usize],
         reads: &'a Reads<'a>,
     ) -> Ranking<'a> {
@@ -103,6 +103,9 @@ impl<'a> Ranking<'a> {
 
     /// At most `count` facts, each with a different line.
     pub(super) fn best(&self, count: usize) -> Vec<Candidate<'a>> {
+        if self.node.is_none() {
+            return Vec::new();
+        }
         let mut rest = self.changes();
         rest.extend(self.actions());
         let mut best = Vec::new();
@@ -173,7 +176,7 @@ impl<'a> Ranking<'a> {
                     writes,
                 )
             };
-            if trace.group_of(update.node) == trace.group_of(self.node) {
+            if trace.group_of(update.node) == self.node.and_then(|node| trace.group_of(node)) {
                 scored.push((index, update, Vec::from_iter(fields.into_iter().map(score))));
             }
         }
@@ -232,7 +235,7 @@ impl<'a> Ranking<'a> {
                 next.node == update.node && next.at <= update.at + AT_ONCE
             }),
         };
-        relevance + i32::from(is_on_chain) * ON_CHAIN - i32::from(update.node != self.node) * ELSEWHERE
+        relevance + i32::from(is_on_chain) * ON_CHAIN - i32::from(Some(update.node) != self.node) * ELSEWHERE
     }
 
     /// The failed server's last action of each kind, most recent first, and then the lines along the causal chain.
@@ -260,8 +263,10 @@ impl<'a> Ranking<'a> {
                 (_, EventKind::Saved(_)) => !is_service && self.chain.contains(&index),
                 _ => self.subjects.contains(&Subject::Applied),
             };
-            let is_last =
-                is_relevant && !self.is_incidental(index) && event.node == self.node && kinds.insert(line);
+            let is_last = is_relevant
+                && !self.is_incidental(index)
+                && Some(event.node) == self.node
+                && kinds.insert(line);
             let score = match (is_last, is_relevant && self.chain.contains(&sent)) {
                 (true, true) => (RELEVANT + 1 - kinds.len() as i32).max(THRESHOLD),
                 (true, false) if self.is_silence => RELEVANT - 1 - kinds.len() as i32,

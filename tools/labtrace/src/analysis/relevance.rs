@@ -142,16 +142,28 @@ impl HistoryBuilder<'_> {
         if reported.times > 1 {
             let term = |index| election_of(&self.trace.events[index]);
             let last = match term(reported.last).filter(|&last| Some(last) != term(reported.first)) {
-                Some(term) => format!("up to term {term}"),
+                Some(term) => format!("last in term {term}"),
                 None => format!("last at {}", seconds(self.trace.events[reported.last].at)),
             };
             line.end += &format!(" ({} times, {last})", reported.times);
+        }
+        if reported.times == 1 && self.is_overdue(reported.index) {
+            line.end += ", not delivered yet";
         }
         let source = self.trace.sources.get(reported.last);
         if let Some(&end) = source.and_then(|source| self.trace.fault_ends.get(&source.serial)) {
             line.end += &format!(", until {}", seconds(end));
         }
         line
+    }
+
+    /// True if the event sends a message that is still on its way at the failure, long after it could have arrived.
+    fn is_overdue(&self, send: usize) -> bool {
+        let later = &self.events()[send..];
+        let is_receipt = |event: &Event| matches!(event.deed, EventKind::Received { sent } if sent == send);
+        later[0].message().is_some_and(|message| message.lost.is_none())
+            && later.last().is_some_and(|last| last.at - later[0].at > LATE)
+            && !later.iter().any(is_receipt)
     }
 
     /// One line for each distinct event that may have led to the failure.

@@ -1,13 +1,16 @@
 //! The threads that stalled before a failure, and what happened on their servers in the meantime.
+//!
+//! For example, a handler stalls as `start` returns, its entry is applied meanwhile, and the handler resumes to wait for that entry.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::focus::Exchange;
 use super::focus::failed_exchange;
+use super::question::{Question, Symptom};
 use crate::describe::seconds;
 use crate::event::{Event, EventKind, Stall};
-use crate::groups::Group;
+use crate::execution::WaitKind;
 use crate::report::{Detail, Level, Row};
 use crate::trace::{Act, Trace};
 
@@ -23,20 +26,24 @@ const ACTS_WITHIN: Duration = Duration::from_millis(5);
 /// The thread on which the harness calls `get_state`.
 const GET_STATE: &str = "'get_state'";
 
-/// The rows for the stalls up to `end`, except those at the lines that `is_ignored`. `events` are those that the report shows.
+/// The rows for the stalls on `nodes`. One at a line that `is_ignored` counts only in the failed request's own handler.
+/// `events` are those that the report shows.
 pub(super) fn stalls(
     trace: &Trace,
-    group: Option<Group>,
-    end: Duration,
+    question: Question<'_>,
+    nodes: &[usize],
     is_ignored: impl Fn(&str) -> bool,
     events: &[usize],
 ) -> Vec<Row> {
+    let end = question.moment.at;
     // A thread that is still stalled has done no harm yet.
-    let counts = |stall: &Stall| stall.until <= end && stall.then.is_some() && !is_ignored(&stall.line);
+    let counts = |stall: &Stall| stall.until <= end && stall.then.is_some();
     let mut stalls: Vec<(&Event, &Stall)> = trace
         .events
         .iter()
-        .filter(|event| group.is_none_or(|group| group.has(event.node)))
+        .filter(|event| {
+            nodes.contains(&event.node) && question.group.is_none_or(|group| group.has(event.node))
+        })
         .filter_map(|event| match &event.deed {
             EventKind::Stalled(stall) if counts(stall) => Some((event, &**stall)),
             _ => None,
@@ -50,8 +57,25 @@ pub(super) fn stalls(
     if stalls.iter().any(is_last_call) {
         stalls.retain(is_last_call);
     }
-    if let Some(exchange) = events.last().and_then(|&last| failed_exchange(trace, last, end)) {
-        narrow_to_request(trace, &mut stalls, exchange);
+    let exchange = events.last().and_then(|&last| failed_exchange(trace, last, end));
+    let handler = exchange.and_then(|exchange| trace.execution.wait(trace.origin(exchange.reply).wait));
+    let is_handlers = |(event, stall): &(&Event, &Stall)| {
+        let mut waits = trace.execution.waits_of(handler.map(|last| last.id));
+        waits.any(|wait| {
+            wait.kind == WaitKind::Stall && (wait.since, wait.until) == (event.at, Some(stall.until))
+        })
+    };
+    stalls.retain(|one| !is_ignored(&one.1.line) || is_handlers(one));
+    if stalls.iter().any(is_handlers) {
+        stalls.retain(is_handlers);
+    } else if let Some(Exchange { arrival, reply, .. }) = exchange {
+        // Another request's handler may have changed the result, but a stall in it delays no other.
+        let is_rival =
+            |stall: &Stall| question.symptom != Symptom::Latency || !stall.thread.ends_with(" handler'");
+        let is_during = |(event, stall): &(&Event, &Stall)| {
+            event.node == trace.events[reply].node && stall.until >= trace.events[arrival].at
+        };
+        stalls.retain(|one| is_during(one) && is_rival(one.1));
     } else if !events.is_empty() {
         stalls.retain(|(event, stall)| events.iter().any(|&index| is_affected(trace, index, event, stall)));
     }
@@ -92,27 +116,6 @@ fn is_affected(trace: &Trace, index: usize, event: &Event, stall: &Stall) -> boo
                 && update.node == event.node
                 && update.thread == stall.thread.trim_matches('\'')
         })
-}
-
-/// Keeps the stalls of the request's handler or, failing that, those on its server while the request was pending.
-fn narrow_to_request(trace: &Trace, stalls: &mut Vec<(&Event, &Stall)>, exchange: Exchange) {
-    let (arrival, reply) = (&trace.events[exchange.arrival], &trace.events[exchange.reply]);
-    stalls.retain(|(event, stall)| event.node == reply.node && stall.until >= arrival.at);
-    // Handlers share their name, so only the reply identifies this one.
-    let own = Vec::from_iter(trace.acts.iter().filter(|act| act.at == reply.at));
-    let is_own = |(_, stall): &(&Event, &Stall)| own.iter().any(|act| act.follows(stall));
-    let handler = format!("'{} handler'", reply.message().map_or("", |message| message.kind));
-    let may_be_own = |(event, stall): &(&Event, &Stall)| stall.thread == handler && event.at >= arrival.at;
-    if let Some(last) = stalls.iter().position(is_own) {
-        // The reply identifies only the handler's last stall. An earlier one may be the cause.
-        let begun = stalls[last].0.at;
-        stalls.retain(|one| {
-            is_own(one)
-                || (may_be_own(one) && one.1.until <= begun && next_act(trace, reply.node, one.1).is_none())
-        });
-    } else if stalls.iter().any(may_be_own) {
-        stalls.retain(may_be_own);
-    }
 }
 
 fn rows_of(trace: &Trace, event: &Event, stall: &Stall, meanwhile: &[usize]) -> Vec<Row> {

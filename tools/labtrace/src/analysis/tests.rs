@@ -36,7 +36,10 @@ impl Trace {
     }
 
     pub(crate) fn stalls_behind(&self, end: Duration, except: &str, events: &[usize]) -> Vec<String> {
-        lines_of(&stalls::stalls(self, None, end, |line| line.starts_with(except), events))
+        let mut question = crate::tests::question(0);
+        question.moment.at = end;
+        let nodes: Vec<usize> = (1..self.names.len()).collect();
+        lines_of(&stalls::stalls(self, question, &nodes, |line| line.starts_with(except), events))
     }
 
     /// The table of a group's servers, after the phrase that says where its values come from.

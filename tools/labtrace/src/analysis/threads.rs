@@ -1,4 +1,7 @@
 //! The threads that a timeout or a misordered delivery involves.
+//!
+//! For example, S0's `get_state` has waited 10 s for a lock. The rows name that wait, the line at which 'applier' took the lock,
+//! and what 'applier' is waiting for in turn.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -123,7 +126,7 @@ pub(super) fn waiting_threads(trace: &Trace, question: Question<'_>, nodes: &[us
     let open: Vec<&Wait> = trace.execution.waits_at(at).collect();
     let (first, others) = nodes.split_at(nodes.len().min(NODES_MAX));
     let mut shown = first.to_vec();
-    if let Some(node) = further_node(trace, &open, nodes[0], at).filter(|node| !shown.contains(node)) {
+    if let Some(node) = further_node(trace, &open, nodes, at).filter(|node| !shown.contains(node)) {
         shown.push(node);
     }
     let mut rows = Vec::new();
@@ -141,9 +144,16 @@ pub(super) fn waiting_threads(trace: &Trace, question: Question<'_>, nodes: &[us
     Section::new(SectionKind::Threads, "at the failure", rows)
 }
 
-/// A node with a blocked thread, or else the server that the `suspect` has last called, if that is a client.
-fn further_node(trace: &Trace, open: &[&Wait], suspect: usize, at: Duration) -> Option<usize> {
-    if let Some(blocked) = open.iter().find(|wait| is_blocked(wait, at)) {
+/// A node with a blocked thread that is among `nodes`, or whose reply they await. Failing that, the server that the first has
+/// last called, if that is a client.
+fn further_node(trace: &Trace, open: &[&Wait], nodes: &[usize], at: Duration) -> Option<usize> {
+    let suspect = *nodes.first()?;
+    let is_involved = |node: usize| {
+        let calls = |wait: &&Wait| wait.callee == Some(node) && nodes.contains(&node_of(trace, wait));
+        nodes.contains(&node) || trace.is_client(suspect) || open.iter().any(calls)
+    };
+    if let Some(blocked) = open.iter().find(|wait| is_blocked(wait, at) && is_involved(node_of(trace, wait)))
+    {
         return Some(node_of(trace, blocked));
     }
     if !trace.is_client(suspect) {
@@ -171,6 +181,11 @@ fn waits_on(trace: &Trace, question: Question<'_>, node: usize, open: &[&Wait], 
         |wait: &Wait| urgency(wait) == Urgency::Stuck && start_of_handler(trace, wait).is_none();
     for waits in &mut groups {
         waits.sort_by_key(|wait| !is_test_call(wait));
+        // An older call to the same server was abandoned, or belongs to an earlier term.
+        let callee = waits[0].callee.filter(|_| !is_test_call(waits[0]));
+        if let Some(latest) = waits.iter().rposition(|wait| callee.is_some() && wait.callee == callee) {
+            waits.swap(0, latest);
+        }
     }
     groups.sort_by_cached_key(|waits| {
         let first = waits[0];

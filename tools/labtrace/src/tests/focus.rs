@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::{Script, moment};
+use crate::execution::{Execution, Origin, Wait, WaitKind};
 use crate::note_end_of_fault;
 use crate::{Direction, EventKind, FailurePoint, Message, Payload, Stall, Trace};
 
@@ -94,7 +95,9 @@ fn a_slow_reply_comes_with_its_request_and_its_handlers_stall() {
     }
     script.replicate(2);
     script.ok(99, C0, call);
-    script.writer.acted(0, ms(99));
+    let own = Wait { kind: WaitKind::Stall, since: ms(1), until: Some(ms(10)), ..Wait::default() };
+    let origins = vec![Origin { wait: Some(0), ..Origin::default() }; 1_000];
+    script.writer.set_execution(Execution { waits: vec![own], origins, ..Execution::default() });
     let (trace, failure) = (script.with_clients(), FailurePoint { node: Some(1), ..moment(99) });
     let told = texts(&trace, failure);
     assert_eq!([told[0].as_str(), told[told.len() - 1].as_str()], ["C0 -> S0  Get at 1", "S0 -> C0  Ok"]);

@@ -37,6 +37,16 @@ fn rows(section: Option<Section>) -> Vec<String> {
 }
 
 #[test]
+fn a_check_that_names_nobody_shows_no_threads() {
+    let mut trace = with_waits(Script::new(), vec![wait(1, WaitKind::Lock, 7, 90)]);
+    let timeout = Question { symptom: Symptom::Timeout, ..question(1_100) };
+    assert!(section(&trace, timeout, SectionKind::Threads).is_some());
+    trace.involved.nodes.clear();
+    assert_eq!(section(&trace, timeout, SectionKind::Threads), None);
+    assert!(analyze(&trace, timeout).nodes.is_empty());
+}
+
+#[test]
 fn a_timeout_shows_a_blocked_thread_and_the_holder_of_its_lock() {
     let blocked = Wait { holder: Some((1, Some("raft.rs:5".into()))), ..wait(2, WaitKind::Lock, 20, 100) };
     let trace = with_waits(Script::new(), vec![wait(1, WaitKind::Sleep, 7, 90), blocked]);

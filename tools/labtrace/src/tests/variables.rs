@@ -69,7 +69,8 @@ fn a_table_has_the_real_log_or_says_that_it_is_inferred() {
 
 #[test]
 fn a_report_shows_the_changes_that_concern_the_rule_in_the_order_of_time() {
-    let trace = follower(&["commit_index=0", "election_due=1"], &["commit_index=2", "election_due=5"]);
+    let mut trace = follower(&["commit_index=0", "election_due=1"], &["commit_index=2", "election_due=5"]);
+    trace.involved.nodes = vec![2];
     let lines = |subjects| {
         let sections = analyze(&trace, Question { subjects, source_lines: 1, ..question(11) }).sections;
         let events = sections.iter().find(|section| section.kind == SectionKind::Events).unwrap();

@@ -8,12 +8,14 @@ use labtrace::execution::{Involvement, Rejected};
 
 use super::Context;
 use crate::abbreviation::abbreviated;
+use crate::nodes::ServerId;
 use crate::rule::Rule;
 
 /// What a check has named for the next violation of `rule`.
 pub(crate) struct Involved {
     rule: Rule,
-    nodes: Option<Vec<NodeId>>,
+    /// The nodes, and the thread whose check has named them.
+    nodes: Option<(Vec<NodeId>, usize)>,
     rejected: Option<Rejected>,
 }
 
@@ -33,14 +35,17 @@ impl Context {
     }
 
     /// Names the nodes that the next violation of `rule` involves, such as those that the test waits for. A report shows
-    /// their threads and variables. By default, it shows the node on which the check ran, or else the leader.
+    /// their code, threads and variables. By default, that is the node on which the check ran, or a script's real server.
     pub fn involve(&self, rule: Rule, nodes: impl IntoIterator<Item = NodeId>) {
-        self.name(rule, |involved| involved.nodes = Some(nodes.into_iter().collect()));
+        self.name(rule, |involved| {
+            involved.nodes = Some((nodes.into_iter().collect(), self.world.running_thread() as usize));
+        });
     }
 
-    /// Like [`Context::involve`], for one server.
-    pub fn involve_server(&self, rule: Rule, server: usize) {
-        self.involve(rule, [self.nodes.of(server)]);
+    /// Like [`Context::involve`], for servers of this cluster, most relevant first. Returns `rule`.
+    pub fn about(&self, rule: Rule, servers: impl IntoIterator<Item = ServerId>) -> Rule {
+        self.involve(rule, servers.into_iter().map(|server| self.nodes.of(server)));
+        rule
     }
 
     /// Makes the report on a violation of `rule` show the last [call](Context::call) of `method` that has returned on
@@ -73,13 +78,18 @@ impl Context {
     /// What the trace stores about a violation of `rule`, whose check ran on the node `running`, or else on the tester.
     pub(super) fn involvement(&self, rule: Rule, running: Option<NodeId>) -> Involvement {
         let Involved { nodes, rejected, .. } = self.take_involved(rule);
-        let nodes =
-            Vec::from_iter(nodes.unwrap_or(Vec::from_iter(running)).iter().map(|node| node.0 as usize));
+        let thread = self.world.running_thread() as usize;
+        let nodes = match nodes {
+            // Another thread's names are left over from a check of the same rule that has passed.
+            Some((nodes, named_by)) if running.is_none() || named_by == thread => nodes,
+            _ => running.into_iter().collect(),
+        };
+        let nodes: Vec<usize> = nodes.iter().map(|node| node.0 as usize).collect();
         Involvement {
             rejected: rejected.or(rule.method().map(|method| Rejected::Call(method, nodes.first().copied()))),
             nodes,
             letter: self.nodes.letter,
-            thread: self.world.running_thread() as usize,
+            thread,
         }
     }
 }

@@ -323,6 +323,7 @@ impl KvCluster {
             ),
             None => (rule::OPERATION_NEEDS_ANSWER, "no server replied Ok".into()),
         };
+        self.context().involve(rule, [pending.node]);
         self.servers.fail(
             rule,
             format_args!("{operation} does not return until a majority is reachable"),

@@ -93,7 +93,7 @@ impl KvCluster {
         }
         if let Some(server) = lagging() {
             self.servers.fail(
-                rule::COMMAND_APPLIED_EVERYWHERE,
+                self.servers.about(rule::COMMAND_APPLIED_EVERYWHERE, [server]),
                 format_args!("every server applies entry {index} within {APPLIED_WITHIN:?}"),
                 format_args!(
                     "S{server} has applied entries only up to {}, although entry {index} was committed over {} s ago",

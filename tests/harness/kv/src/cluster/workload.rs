@@ -207,7 +207,7 @@ impl KvCluster {
         self.servers.measure(OPERATION_TIME, each.as_secs_f64());
         let (gets, entries) = (GETS * clients.len(), self.log_end(leader) - entries);
         self.servers.expect(
-            rule::GETS_LEAVE_NO_ENTRY,
+            self.servers.about(rule::GETS_LEAVE_NO_ENTRY, [leader]),
             format_args!("few or none of the {gets} gets append a log entry, because the leader is stable"),
             entries <= gets / 4,
             format_args!("{gets} gets appended {entries} entries to S{leader}'s log"),

@@ -69,7 +69,13 @@ impl HandlerLatency {
         let Timed { server, arrived, running, .. } = self.pending.borrow_mut().swap_remove(place);
         let took = monitor.context().world().running_time(reply.from.node) - running;
         if took > HANDLER_WITHIN && self.is_undisturbed(monitor, server, arrived) {
-            monitor.context().report(too_slow(server, reply.kind, arrived, took));
+            monitor.context().report(too_slow(
+                server,
+                reply.kind,
+                arrived,
+                monitor.context().world().now(),
+                took,
+            ));
         }
     }
 }
@@ -97,13 +103,24 @@ impl Observer for HandlerLatency {
 }
 
 #[cold]
-fn too_slow(server: ServerId, kind: &str, arrived: Duration, took: Duration) -> Violation {
+fn too_slow(
+    server: ServerId,
+    kind: &str,
+    arrived: Duration,
+    now: Duration,
+    unstalled: Duration,
+) -> Violation {
+    let took = now - arrived;
+    let stalls = match took.saturating_sub(unstalled).as_millis() {
+        0 => String::new(),
+        stalled => format!(" The {stalled} ms in which a thread of S{server} was stalled do not count."),
+    };
     Violation::new(
         rule::EACH_REQUEST_ANSWERED_SOON,
         format!("S{server} replies to each request within {} ms", HANDLER_WITHIN.as_millis()),
         format!(
-            "one request was slow under a stable leader: S{server} took {} ms to reply, excluding stalls.\n\
-             The {kind} request arrived at t={:.3}s, and no message was lost.",
+            "one request was slow under a stable leader: S{server} took {} ms to reply.\n\
+             The {kind} request arrived at t={:.3}s, and no message was lost.{stalls}",
             took.as_millis(),
             arrived.as_secs_f64()
         ),

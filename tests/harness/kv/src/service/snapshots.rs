@@ -158,7 +158,7 @@ impl Snapshots {
                 ),
             )
         };
-        self.context.involve_server(violation.rule, server);
+        self.context.about(violation.rule, [server]);
         violation
     }
 
@@ -171,9 +171,8 @@ impl Snapshots {
         if let (Some(limit), Some(since)) = (limit, backlog.too_long_since)
             && self.running_time(server) - since > SNAPSHOT_WITHIN
         {
-            self.context.involve_server(rule::SNAPSHOT_AT_LIMIT, server);
             self.context.end_run(Violation::new(
-                rule::SNAPSHOT_AT_LIMIT,
+                self.context.about(rule::SNAPSHOT_AT_LIMIT, [server]),
                 format!("at most {LOG_FACTOR_MAX} times the limit of {limit} bytes"),
                 format!(
                     "log size too large: S{server} has {log_bytes} bytes of log on disk.\nIts service has received {} \
@@ -205,9 +204,8 @@ impl Snapshots {
         thread::sleep(SETTLED_AFTER);
         for (server, disk) in self.disks() {
             let bytes = disk.bytes_without_blob();
-            self.context.involve_server(rule::SNAPSHOT_AT_LIMIT, server);
             self.context.expect(
-                rule::SNAPSHOT_AT_LIMIT,
+                self.context.about(rule::SNAPSHOT_AT_LIMIT, [server]),
                 format_args!("at most {LOG_FACTOR_MAX} times the limit of {limit} bytes"),
                 bytes <= LOG_FACTOR_MAX * limit
                     || bytes <= LOG_FACTOR_MAX * limit + oversized_bytes(disk, limit),
@@ -220,7 +218,7 @@ impl Snapshots {
         let limit = self.limit.unwrap_or(0);
         for (server, counted) in self.servers.borrow().iter().enumerate() {
             self.context.expect(
-                rule::SNAPSHOT_NOT_BEFORE_LIMIT,
+                self.context.about(rule::SNAPSHOT_NOT_BEFORE_LIMIT, [server]),
                 format_args!("S{server} takes a snapshot only when `log_bytes()` reaches the limit of {limit}"),
                 counted.most < NEEDLESS_MAX,
                 format_args!(
@@ -230,7 +228,7 @@ impl Snapshots {
             );
             let Work { snapshots, limits, freed } = counted.work;
             self.context.expect(
-                rule::SNAPSHOT_FREES_LOG,
+                self.context.about(rule::SNAPSHOT_FREES_LOG, [server]),
                 format_args!("S{server}'s snapshots free at least 1/{FREED_DIVISOR} of the limit on average"),
                 snapshots < NEEDLESS_MAX || freed >= limits / FREED_DIVISOR,
                 format_args!(
@@ -246,7 +244,7 @@ impl Snapshots {
         for (server, disk) in self.disks().filter(|_| self.limit.is_none()) {
             let bytes = disk.read_blob().len();
             self.context.expect(
-                rule::NO_SNAPSHOT_WITHOUT_LIMIT,
+                self.context.about(rule::NO_SNAPSHOT_WITHOUT_LIMIT, [server]),
                 format_args!(
                     "S{server}, whose `limit` is `None`, never calls `snapshot`, however long its log is"
                 ),

@@ -202,7 +202,7 @@ impl Cluster {
         let servers = self.n_committed(index);
         let who = if servers == 1 { "1 server has".into() } else { format!("{servers} servers have") };
         self.expect(
-            rule::ONLY_STARTED_IS_COMMITTED,
+            self.about(rule::ONLY_STARTED_IS_COMMITTED, self.servers_past(index)),
             format_args!("no server applies entry {index}: {why}"),
             servers == 0,
             format_args!("{who} applied entry {index}"),
@@ -215,7 +215,7 @@ impl Cluster {
         let EntryId { index, term } = started;
         let (servers, all) = (self.n_committed(index), self.len());
         self.expect(
-            rule::COMMITTED_BY_MAJORITY,
+            self.about(rule::COMMITTED_BY_MAJORITY, self.servers_past(index)),
             format_args!("entry {index} is not committed, because {why}"),
             servers == 0,
             format_args!(
@@ -313,14 +313,25 @@ impl Cluster {
         AGREED_WITHIN + PER_ENTRY_OF_CONFLICT * index as u32
     }
 
-    /// The leader of the highest term that has had one, and the latest configuration on its disk; `None` if the membership is fixed.
+    /// The servers whose services have received entry `index`.
+    fn servers_past(&self, index: Index) -> impl Iterator<Item = ServerId> {
+        (0..self.len()).filter(move |&server| self.services.applied(server) >= index)
+    }
+
+    /// The leader of the highest term that has had one.
+    #[doc(hidden)]
+    pub fn last_leader(&self) -> Option<ServerId> {
+        self.monitor.elections(|elections| elections.leader)
+    }
+
+    /// The last leader, and the latest configuration on its disk; `None` if the membership is fixed.
     fn members(&self) -> Option<(ServerId, Configuration)> {
-        let leader = self.monitor.elections(|elections| elections.leader)?;
+        let leader = self.last_leader()?;
         Some((leader, self.saved_configuration(leader)?))
     }
 
-    /// Names the servers that a commit waits for. First is the one that has applied the least, unless all are level, in which
-    /// case reports show the leader. Returns the rule to report.
+    /// Names the servers that a commit waits for: one that has applied less than another, the leader, and the other voters.
+    /// Returns the rule to report.
     fn involve_awaited(&self, mut rule: rule::Rule) -> rule::Rule {
         let members = self.members();
         let mut voters = self.connected();
@@ -328,17 +339,12 @@ impl Cluster {
         let applied = |server: &ServerId| self.services.applied(*server);
         let slowest = voters.iter().copied().min_by_key(applied);
         let behind = slowest.filter(|slowest| voters.iter().any(|other| applied(other) > applied(slowest)));
-        let mut awaited: Vec<ServerId> = behind.into_iter().collect();
-        if let Some((leader, _)) = members {
-            awaited.push(leader);
-            if behind.is_none() {
-                awaited.extend(voters.into_iter().filter(|&server| server != leader));
-                // The leader's last acknowledgement is the input that should have committed the entry.
-                rule = rule.after(Input::Acknowledgement);
-            }
+        if members.is_some() && behind.is_none() {
+            // The leader's last acknowledgement is the input that should have committed the entry.
+            rule = rule.after(Input::Acknowledgement);
         }
-        self.context().involve(rule, awaited.into_iter().map(|server| self.node(server)));
-        rule
+        let others = voters.into_iter().filter(|_| behind.is_none());
+        self.about(rule, behind.into_iter().chain(self.last_leader()).chain(others))
     }
 
     /// The last applied index of each member.
@@ -405,7 +411,7 @@ impl Everywhere {
         let Everywhere { index: last, taken } = self;
         let since = cluster.n_taken() - taken;
         cluster.expect(
-            rule::INDEX_AFTER_LAST,
+            cluster.about(rule::INDEX_AFTER_LAST, cluster.last_leader()),
             format_args!("an index above {last}, because every server has applied entries up to {last}"),
             index > last,
             format_args!(
@@ -418,7 +424,7 @@ impl Everywhere {
         };
         let (commands, have) = if since == 1 { ("command", "has") } else { ("commands", "have") };
         cluster.expect(
-            rule::INDEXES_COUNT_COMMANDS,
+            cluster.about(rule::INDEXES_COUNT_COMMANDS, cluster.last_leader()),
             format_args!(
                 "{range}: every server had entries up to {last}, and {since} {commands} {have} been \
                  submitted since"

@@ -64,7 +64,7 @@ impl Cluster {
         let why = format!("they are a majority of the {} servers", self.len());
         if self.followed_leader_within(LEADER_AT_LAST).is_none() {
             self.fail(
-                rule::LEADER_ELECTED,
+                self.about(rule::LEADER_ELECTED, servers.voters()),
                 format_args!("{servers} elect a leader: {why}"),
                 format_args!(
                     "on their own, {servers} have not agreed on a leader in {} s",
@@ -75,7 +75,7 @@ impl Cluster {
         self.check_idle();
         if self.has_commands() && !self.try_commit(AGREED_AT_LAST) {
             self.fail(
-                rule::AGREEMENT,
+                self.about(rule::AGREEMENT, self.last_leader().into_iter().chain(servers.voters())),
                 format_args!("{servers} commit a command: {why}"),
                 nothing_applied(servers, AGREED_AT_LAST),
             );
@@ -125,13 +125,12 @@ impl Cluster {
             format!("{servers} commit a command: they are a majority of every configuration in use");
         let seen = nothing_applied(servers, span);
         let Some((server, used)) = self.non_voter_ahead(servers) else {
-            self.context().involve(rule::VOTERS_SUFFICE, servers.voters().map(|server| self.node(server)));
-            return Violation::new(rule::VOTERS_SUFFICE, expected, seen);
+            return Violation::new(self.about(rule::VOTERS_SUFFICE, servers.voters()), expected, seen);
         };
         let seen = format!(
             "{seen}. S{server} has the most up-to-date log, but is not a voter in its own configuration, {used}."
         );
-        Violation::new(rule::NON_VOTER_BLOCKS_NO_ELECTION, expected, seen)
+        Violation::new(self.about(rule::NON_VOTER_BLOCKS_NO_ELECTION, [server]), expected, seen)
     }
 
     /// If `servers` have no leader, and only non-voters have the most up-to-date log: one of those, with its

@@ -1,9 +1,9 @@
 //! Catch-up: a lagging follower receives the entries that all other servers have.
 
-use harness_core::Violation;
 use harness_core::limits::{
     AGREED_AT_LAST, AGREED_POLL, IDLE_CATCH_UP_WITHIN, IDLE_QUIET_WITHIN, POLL_INTERVAL, SILENCE_MAX,
 };
+use harness_core::{Violation, rule};
 use raft_types::{EntryId, Index, ServerId};
 
 use super::Cluster;
@@ -38,7 +38,11 @@ impl Cluster {
             match self.wait_for_follower(follower, leader, started) {
                 Waited::Reached => return,
                 Waited::LeaderChanged => {}
-                Waited::Behind => self.end_run(explain(self.applied(follower), started.index)),
+                Waited::Behind => {
+                    let violation = explain(self.applied(follower), started.index);
+                    self.about(violation.rule, [follower, leader]);
+                    self.end_run(violation)
+                }
                 Waited::NotCommitted => break,
             }
         }
@@ -88,7 +92,10 @@ impl Cluster {
             (self.services.clone(), self.monitor.clone(), self.followers_of(leader));
         let deadline = self.deadline(IDLE_CATCH_UP_WITHIN);
         let lacking = |entry| {
-            followers.iter().copied().find(|&server| monitor.replication(|seen| seen.of(server)).lacks(entry))
+            let lacks = |&server: &ServerId| monitor.replication(|seen| seen.of(server)).lacks(entry);
+            let follower = followers.iter().copied().find(lacks)?;
+            monitor.context().about(rule::COMMANDS_REACH_FOLLOWER, [leader, follower]);
+            Some(follower)
         };
         let submit = || self.start_many(leader, 1);
         let verdict =
@@ -118,6 +125,9 @@ impl Cluster {
             Some((follower, last)) => Err(idle::still_behind(leader, term, follower, last)),
             None => idle::check_traffic(leader, &followers, &self.deadline(IDLE_QUIET_WITHIN), transfers),
         };
+        if let Err(violation) = &verdict {
+            self.about(violation.rule, [leader].into_iter().chain(behind().map(|(follower, _)| follower)));
+        }
         if is_deposed() { Ok(()) } else { verdict }
     }
 }

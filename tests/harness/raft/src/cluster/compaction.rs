@@ -19,7 +19,7 @@ impl Cluster {
                 continue;
             }
             self.fail(
-                rule::LOG_IS_CUT,
+                self.about(rule::LOG_IS_CUT, [server]),
                 format_args!("S{server} saves a state whose snapshot covers entries up to {index}"),
                 format_args!(
                     "S{server}'s service took a snapshot up to entry {index}, but more than {} s later the log on \

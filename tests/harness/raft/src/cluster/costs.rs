@@ -24,7 +24,7 @@ impl Cluster {
     pub fn check_messages(&mut self, before: u64, limit: u64, what: &str) {
         let sent = self.messages_sent() - before;
         self.expect(
-            rule::FEW_MESSAGES,
+            self.about(rule::FEW_MESSAGES, self.last_leader()),
             format_args!("at most {limit} messages (requests and replies) for {what}"),
             sent <= limit,
             format_args!("too many messages: {sent} for {what}"),
@@ -70,7 +70,7 @@ impl Cluster {
             .context()
             .wait_until(EACH_WITHIN, Duration::from_millis(2), || self.applied(leader) >= last.index);
         self.expect(
-            rule::EACH_COMMITTED_SOON,
+            self.about(rule::EACH_COMMITTED_SOON, [leader]),
             format_args!("S{leader} applies entry {} within {} ms", last.index, EACH_WITHIN.as_millis()),
             is_applied || self.get_state(leader) != Some((last.term, true)),
             format_args!(

@@ -56,7 +56,10 @@ impl Cluster {
             let Some((term, _)) = self.get_state(server) else { continue };
             match common {
                 Some((other, earlier)) if other != term => self.fail(
-                    rule::LEADERS_TERM_SHARED,
+                    self.about(
+                        rule::LEADERS_TERM_SHARED,
+                        if term < other { [server, earlier] } else { [earlier, server] },
+                    ),
                     "all connected servers are in the same term",
                     format_args!(
                         "servers disagree on term: S{earlier} is in term {other}, S{server} in term {term}"
@@ -79,7 +82,7 @@ impl Cluster {
         for server in self.connected() {
             if let Some((term, true)) = self.get_state(server) {
                 self.fail(
-                    rule::NO_LEADER_IN_MINORITY,
+                    self.about(rule::NO_LEADER_IN_MINORITY, [server]),
                     "no leader among the connected servers",
                     format_args!("S{server} claims to be leader in term {term}"),
                 );
@@ -113,7 +116,7 @@ impl Cluster {
         let stand = self.monitor.elections(|elections| elections.election_after(start, &connected));
         if let Some((at, server, new_term)) = stand {
             let violation = Violation::new(
-                rule,
+                self.about(rule, [server].into_iter().chain(self.last_leader())),
                 format_args!("the cluster stays in term {term}, because there were no failures"),
                 format_args!(
                     "S{server} started an election in term {new_term} at t={:.3}s, although there were no \
@@ -145,7 +148,10 @@ impl Cluster {
             }
             if deadline.has_passed() {
                 self.fail(
-                    rule::LEADER_FOLLOWED,
+                    self.about(
+                        rule::LEADER_FOLLOWED,
+                        self.connected().into_iter().filter(|&server| server != leader).chain([leader]),
+                    ),
                     "all connected servers are in the leader's term",
                     format_args!(
                         "S{leader} is leader, but the connected servers do not converge on one term"
@@ -227,7 +233,11 @@ impl Cluster {
             1 => "S0 becomes leader: it is the only server, so its own vote is a majority",
             _ => "one leader among the connected servers",
         };
-        self.fail(rule::LEADER_ELECTED, expected, format_args!("expected one leader, got none: {reason}"));
+        self.fail(
+            self.about(rule::LEADER_ELECTED, servers.iter().copied()),
+            expected,
+            format_args!("expected one leader, got none: {reason}"),
+        );
     }
 }
 

@@ -48,7 +48,7 @@ impl Cluster {
         for server in self.connected_voters() {
             let Some(used) = self.configuration_of(server) else { continue };
             self.expect(
-                rule::LATEST_CONFIGURATION,
+                self.about(rule::LATEST_CONFIGURATION, [server]),
                 format_args!("S{server} uses the configuration {voters}"),
                 used == voters,
                 format_args!(
@@ -118,7 +118,7 @@ impl Cluster {
             }
             if deadline.has_passed() {
                 self.fail(
-                    rule::CHANGE_IS_ACCEPTED,
+                    self.about(rule::CHANGE_IS_ACCEPTED, [leader]),
                     format_args!("the cluster changes to the configuration {new}"),
                     format_args!("no leader has committed that change in {} s", AGREED_AT_LAST.as_secs()),
                 );
@@ -144,10 +144,8 @@ impl Cluster {
             let limit = self.bound_for(own.index);
             if self.fault_free_since().is_some_and(|since| self.now() - since.max(begun) > limit) {
                 let learner = new.voters().find(|&server| !self.is_voter(server));
-                let awaited = [leader].into_iter().chain(learner);
-                self.context().involve(rule::CHANGE_IS_ACCEPTED, awaited.map(|server| self.node(server)));
                 self.fail(
-                    rule::CHANGE_IS_ACCEPTED,
+                    self.about(rule::CHANGE_IS_ACCEPTED, [leader].into_iter().chain(learner)),
                     format_args!("S{leader} accepts the change from {} to {new}", self.voters()),
                     format_args!(
                         "S{leader}'s `change_configuration` still returns {error:?} after {:.1} s, although S{leader} \
@@ -190,7 +188,7 @@ impl Cluster {
             for voter in self.connected_voters() {
                 if let Some((now, _)) = self.get_state(voter).filter(|&(now, _)| now != term) {
                     self.fail(
-                        rule::LEADER_STICKINESS,
+                        self.about(rule::LEADER_STICKINESS, [voter]),
                         format_args!("S{leader} remains leader in term {term}, because no voter has failed"),
                         format_args!(
                             "voter S{voter} has moved to term {now}{}",

@@ -54,6 +54,7 @@ impl Cluster {
                 }
                 if self.fault_free_since().is_some_and(|since| self.now() - since.max(asked) > AGREED_WITHIN)
                 {
+                    self.about(rule::READ_IS_CONFIRMED, [leader]);
                     self.end_run(never_read(leader, started.term));
                 }
                 self.sleep(AGREED_POLL);

@@ -57,7 +57,7 @@ impl Cluster {
         };
         let seconds = SLOW_PROGRESS_WITHIN.as_secs();
         self.expect(
-            rule::AGREEMENT_ON_SLOW_NETWORK,
+            self.about(rule::AGREEMENT_ON_SLOW_NETWORK, self.last_leader().into_iter().chain(servers.iter().copied())),
             format_args!("{} servers apply a fresh command within {seconds} s", servers.len()),
             has_agreed,
             format_args!(

@@ -114,7 +114,7 @@ impl Cluster {
     fn never_applied(&self, late: ServerId, index: usize, leader: ServerId, term: u64) -> Violation {
         let applied = self.applied(late);
         Violation::new(
-            rule::COMMITTED_IS_APPLIED_ALONE,
+            self.about(rule::COMMITTED_IS_APPLIED_ALONE, [late]),
             format!("S{late}'s service receives entry {index}, which S{leader} committed in term {term}"),
             format!(
                 "S{late} has applied nothing after entry {applied}, although entry {index} has been committed for \

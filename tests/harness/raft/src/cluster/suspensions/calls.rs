@@ -115,7 +115,7 @@ impl Cluster {
         self.one(self.len());
         let sent = self.world().traffic(self.node(leader)).bytes_sent - before;
         self.expect(
-            rule::SENT_ABOUT_ONCE,
+            self.about(rule::SENT_ABOUT_ONCE, [leader]),
             "a new leader assumes that each follower has its whole log",
             sent < (MANY * BYTES) as u64,
             format_args!(
