@@ -45,6 +45,7 @@ pub struct Raft {
     node: Mutex<Node>,
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let node = Mutex::watched(Node::new(me, peers.len(), persister.load(), persister.snapshot()));
@@ -74,6 +75,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {
         self.step(|node| node.on_vote_request(args))
@@ -88,6 +90,7 @@ impl RaftHandlers for Raft {
     }
 }
 
+#[labrpc::traced]
 impl Raft {
     /// Runs one event. None of its effects, including its result, is visible before the state is on disk.
     fn step<T>(&self, event: impl FnOnce(&mut Node) -> T) -> T {
@@ -143,6 +146,7 @@ impl Raft {
 }
 
 /// Hands committed entries to the service, which may block for as long as it likes.
+#[labrpc::traced]
 fn run_applier(queued: Receiver<ApplyMsg>, apply: Sender<ApplyMsg>) {
     while let Ok(message) = queued.recv() {
         if apply.send(message).is_err() {
@@ -192,6 +196,7 @@ struct Progress {
     idle: u64,
 }
 
+#[labrpc::traced]
 impl Progress {
     fn new(next: Index) -> Progress {
         Progress { flow: Flow::Probe { paused: false }, matched: 0, next, sent_commit: 0, idle: 0 }
@@ -293,6 +298,7 @@ struct Node {
 }
 
 // Time, terms and elections.
+#[labrpc::traced]
 impl Node {
     fn new(me: ServerId, servers: usize, stable: PersistentState, snapshot: Bytes) -> Node {
         // The service restores the saved snapshot itself.
@@ -416,6 +422,7 @@ impl Node {
 }
 
 // The leader's side of replication.
+#[labrpc::traced]
 impl Node {
     fn become_leader(&mut self) {
         self.role = Role::Leader;
@@ -562,6 +569,7 @@ impl Node {
 }
 
 // The follower's side of replication.
+#[labrpc::traced]
 impl Node {
     /// Follows the leader of `term`. Returns false if that term is over.
     fn follow(&mut self, term: Term) -> bool {
@@ -625,6 +633,7 @@ impl Node {
 }
 
 // The log.
+#[labrpc::traced]
 impl Node {
     /// The last index that the snapshot covers.
     fn base(&self) -> Index {

@@ -32,6 +32,7 @@ struct State {
     number: u64,
 }
 
+#[labrpc::traced]
 impl KvClient for Client {
     fn make(servers: Vec<Peer>) -> Client {
         Client { servers, id: ClientId(rng::next_u64()), state: Mutex::default() }
@@ -50,6 +51,7 @@ impl KvClient for Client {
     }
 }
 
+#[labrpc::traced]
 impl Client {
     fn next_number(&self) -> u64 {
         let mut state = self.state.lock();

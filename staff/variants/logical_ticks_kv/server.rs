@@ -69,6 +69,7 @@ struct Operation {
     update: Option<(String, Write)>,
 }
 
+#[labrpc::traced]
 impl KvService for KvServer {
     fn make(
         raft: Arc<Raft>,
@@ -99,6 +100,7 @@ impl KvService for KvServer {
     }
 }
 
+#[labrpc::traced]
 impl KvServer {
     /// Succeeds once this server has applied the operation.
     fn submit(&self, operation: Operation) -> Result<(), WrongLeader> {
@@ -157,6 +159,7 @@ impl KvServer {
     }
 }
 
+#[labrpc::traced]
 impl State {
     /// A new term fails all waiters, because the next leader may overwrite their entries.
     fn observe_term(&mut self, term: Term) {
@@ -187,6 +190,7 @@ impl State {
     }
 }
 
+#[labrpc::traced]
 impl Signal {
     fn new() -> Signal {
         let ends = channel::unbounded();
@@ -194,6 +198,7 @@ impl Signal {
     }
 }
 
+#[labrpc::traced]
 impl Store {
     fn restore(snapshot: &[u8]) -> Store {
         if snapshot.is_empty() {

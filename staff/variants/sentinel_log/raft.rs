@@ -46,6 +46,7 @@ enum Role {
     Leader,
 }
 
+#[derive(Debug)]
 struct State {
     current_term: Term,
     voted_for: Option<ServerId>,
@@ -66,11 +67,13 @@ struct State {
 }
 
 /// `entries[0]` is a sentinel with index `base`, so the entry before any real one always has a term.
+#[derive(Debug)]
 struct Log {
     base: Index,
     entries: Vec<Entry>,
 }
 
+#[labrpc::traced]
 impl Log {
     fn new(last_included: EntryId, rest: Vec<Entry>) -> Log {
         let mut entries = vec![Entry { term: last_included.term, command: Command(Bytes::default()) }];
@@ -146,6 +149,7 @@ impl Log {
     }
 }
 
+#[labrpc::traced]
 impl State {
     fn leads(&self, term: Term) -> bool {
         self.role == Role::Leader && self.current_term == term
@@ -165,10 +169,12 @@ impl State {
     }
 }
 
+#[labrpc::traced]
 fn election_deadline() -> Instant {
     Instant::now() + rng::duration(ELECTION_TIMEOUT_MIN..ELECTION_TIMEOUT_MAX)
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let saved = persister.load();
@@ -192,7 +198,7 @@ impl RaftServer for Raft {
             me,
             peers,
             persister,
-            state: Mutex::new(state),
+            state: Mutex::watched(state),
             ticker_cond: Condvar::new(),
             applier_cond: Condvar::new(),
             replicator_conds: (0..servers).map(|_| Condvar::new()).collect(),
@@ -239,6 +245,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {
         let mut state = self.state.lock();
@@ -288,6 +295,7 @@ impl RaftHandlers for Raft {
 }
 
 // Helpers for all roles. Those that take a `State` run under the lock.
+#[labrpc::traced]
 impl Raft {
     fn others(&self) -> Vec<ServerId> {
         (0..self.peers.len()).filter(|&peer| peer != self.me).collect()
@@ -374,6 +382,7 @@ impl Raft {
 }
 
 // Timers and elections.
+#[labrpc::traced]
 impl Raft {
     fn ticker(self: &Arc<Self>) {
         let mut state = self.state.lock();
@@ -440,6 +449,7 @@ impl Raft {
 }
 
 // Replication.
+#[labrpc::traced]
 impl Raft {
     fn wake_replicators(&self) {
         for peer in self.others() {

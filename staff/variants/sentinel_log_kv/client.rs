@@ -27,6 +27,7 @@ struct State {
     next_number: u64,
 }
 
+#[labrpc::traced]
 impl KvClient for Client {
     fn make(servers: Vec<Peer>) -> Client {
         Client { id: ClientId(rng::next_u64()), servers, state: Mutex::new(State::default()) }
@@ -46,6 +47,7 @@ impl KvClient for Client {
     }
 }
 
+#[labrpc::traced]
 impl Client {
     fn take_number(&self) -> u64 {
         let mut state = self.state.lock();

@@ -30,12 +30,14 @@ pub struct KvServer {
     state: Mutex<State>,
 }
 
+#[derive(Debug)]
 struct State {
     store: Store,
     waiters: BTreeMap<Index, Waiter>,
 }
 
 /// A handler that waits for a log index. Dropping this closes the channel, which fails the request.
+#[derive(Debug)]
 struct Waiter {
     term: Term,
     client: ClientId,
@@ -44,14 +46,14 @@ struct Waiter {
 }
 
 /// The replicated state machine; a snapshot is its encoding.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 struct Store {
     data: BTreeMap<String, String>,
     last_replies: BTreeMap<ClientId, LastReply>,
     last_applied: Index,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 struct LastReply {
     number: u64,
     /// Empty for a write.
@@ -67,6 +69,7 @@ struct Op {
     write: Option<Write>,
 }
 
+#[labrpc::traced]
 impl Store {
     fn restore(snapshot: &[u8]) -> Store {
         if snapshot.is_empty() {
@@ -106,6 +109,7 @@ impl Store {
     }
 }
 
+#[labrpc::traced]
 impl KvService for KvServer {
     fn make(
         raft: Arc<Raft>,
@@ -114,7 +118,7 @@ impl KvService for KvServer {
         limit: Option<usize>,
     ) -> Arc<KvServer> {
         let state = State { store: Store::restore(&persister.snapshot()), waiters: BTreeMap::new() };
-        let server = Arc::new(KvServer { raft, persister, limit, state: Mutex::new(state) });
+        let server = Arc::new(KvServer { raft, persister, limit, state: Mutex::watched(state) });
         let applier = Arc::clone(&server);
         thread::spawn(move || applier.applier(applied));
         server
@@ -130,6 +134,7 @@ impl KvService for KvServer {
     }
 }
 
+#[labrpc::traced]
 impl KvServer {
     /// Puts `op` into the log and waits for its result.
     fn submit(&self, op: Op) -> Result<String, WrongLeader> {
