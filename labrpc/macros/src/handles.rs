@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use syn::{Expr, FnArg, Member, Pat, Signature, Type};
 
 use crate::bindings;
+use crate::writes::operand_of;
 
 /// The endings of the types that a server receives, and does not keep as its state.
 const INPUTS: [&str; 5] = ["Args", "Reply", "Entry", "EntryId", "Msg"];
@@ -44,31 +45,26 @@ impl Handles {
 
     /// The depth of a place; `None` if it is not known to lie in the state.
     pub(crate) fn depth_of(&self, place: &Expr) -> Option<usize> {
-        self.depth_of(match place {
-            Expr::Path(variable) => return self.0.get(&variable.path.get_ident()?.to_string()).copied(),
+        match place {
+            Expr::Path(variable) => self.0.get(&variable.path.get_ident()?.to_string()).copied(),
             Expr::Field(field) => {
-                return Some(
-                    self.depth_of(&field.base)? + usize::from(matches!(field.member, Member::Named(_))),
-                );
+                let is_named = matches!(field.member, Member::Named(_));
+                Some(self.depth_of(&field.base)? + usize::from(is_named))
             }
             Expr::MethodCall(call) => {
                 let name = call.method.to_string();
                 // A design may take its lock in a helper, such as `self.state()`.
                 if call.args.is_empty() && (name.contains("lock") || name == "state") {
-                    return Some(0);
+                    Some(0)
+                } else if name.ends_with("_mut") || ACCESSORS.iter().any(|start| name.starts_with(start)) {
+                    Some(self.depth_of(&call.receiver)?.max(1))
+                } else {
+                    None
                 }
-                let is_accessor =
-                    name.ends_with("_mut") || ACCESSORS.iter().any(|start| name.starts_with(start));
-                return Some(self.depth_of(&call.receiver).filter(|_| is_accessor)?.max(1));
             }
-            Expr::Tuple(tuple) => return tuple.elems.iter().find_map(|part| self.depth_of(part)),
-            Expr::Index(element) => &element.expr,
-            Expr::Paren(inner) => &inner.expr,
-            Expr::Reference(borrow) => &borrow.expr,
-            Expr::Try(inner) => &inner.expr,
-            Expr::Unary(deref) => &deref.expr,
-            _ => return None,
-        })
+            Expr::Tuple(tuple) => tuple.elems.iter().find_map(|part| self.depth_of(part)),
+            _ => self.depth_of(operand_of(place)?),
+        }
     }
 }
 

@@ -66,13 +66,20 @@ impl Aliases {
             },
             Expr::MethodCall(call) if is_copy(&call.method.to_string()) => return None,
             Expr::MethodCall(call) => &call.receiver,
-            Expr::Index(element) => &element.expr,
-            Expr::Paren(inner) => &inner.expr,
-            Expr::Reference(borrow) => &borrow.expr,
-            Expr::Try(inner) => &inner.expr,
-            Expr::Unary(deref) => &deref.expr,
-            _ => return None,
+            _ => operand_of(place)?,
         })
+    }
+}
+
+/// The place within one that names no field of its own: `log` for `log[i]`, `(log)`, `&log`, `log?` and `*log`.
+pub(crate) fn operand_of(place: &Expr) -> Option<&Expr> {
+    match place {
+        Expr::Index(element) => Some(&element.expr),
+        Expr::Paren(inner) => Some(&inner.expr),
+        Expr::Reference(borrow) => Some(&borrow.expr),
+        Expr::Try(inner) => Some(&inner.expr),
+        Expr::Unary(deref) => Some(&deref.expr),
+        _ => None,
     }
 }
 
