@@ -104,7 +104,7 @@ fn list_read_seldom(test: Graded) {
         store.append(&client, (0..SHARDS).cycle().take(WRITES));
         let reads = client.list_reads() - before;
         store.expect(
-            rule::LIST_READ_SELDOM,
+            store.about(rule::LIST_READ_SELDOM, [client.node]),
             "C0 caches the configuration",
             reads <= WRITES / 4,
             format_args!(

@@ -393,7 +393,7 @@ pub(super) fn moves_only_what_changes(test: Graded) {
                 "the newest configuration was `{first}`, and a change to the same groups appended `{newest}`"
             );
             store.expect(
-                rule::NO_NEEDLESS_CONFIG,
+                store.about(rule::NO_NEEDLESS_CONFIG, [controller.node]),
                 format!("`change` returns `{first}`"),
                 newest == first,
                 seen,

@@ -112,17 +112,18 @@ fn content_deleted(test: Graded) {
         let (kept, moved): (Vec<_>, Vec<_>) = (0..SHARDS).partition(|&shard| owners[shard] == X);
         store.append(&client, kept.iter().copied().cycle().take(100));
         store.sleep_ms(500);
+        let about_x = store.group(X).about(rule::SNAPSHOT_AT_LIMIT, [0]);
         store.expect(
-            rule::SNAPSHOT_AT_LIMIT,
+            about_x,
             "X takes a snapshot once its log reaches the limit of 1,000 bytes",
             store.has_snapshot(X),
             "no server in X has a snapshot after 100 writes",
         );
         store.check_snapshots_needed();
         for shard in moved {
-            let server = store.snapshot_with(X, &format!("x 0 {} y", shard + 1));
+            let (node, server) = store.snapshot_with(X, &format!("x 0 {} y", shard + 1)).unzip();
             store.expect(
-                rule::CONTENT_DROPPED,
+                store.about(rule::CONTENT_DROPPED, node),
                 format_args!("no snapshot in X contains a value from shard {shard}"),
                 server.is_none(),
                 format_args!(

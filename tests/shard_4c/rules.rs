@@ -30,7 +30,7 @@ pub(super) fn finishes_any_step(test: Graded) {
         store.wait(store.begin_finish(&late));
         let steps = store.steps_sent(&late);
         store.expect(
-            rule::DONE_IS_NOT_REPEATED,
+            store.about(rule::DONE_IS_NOT_REPEATED, [late.node]),
             "`finish` only reads the configuration log",
             steps == 0,
             format_args!("configuration 2 was already done, but `finish` sent {steps} migration steps"),

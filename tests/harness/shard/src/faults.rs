@@ -176,11 +176,11 @@ impl ShardCluster {
         self.nodes[&group].all().any(|node| !Disk::simulated(node).read_blob().is_empty())
     }
 
-    /// The first server in a group whose snapshot contains `text`.
-    pub fn snapshot_with(&self, group: GroupId, text: &str) -> Option<String> {
+    /// The first server in a group whose snapshot contains `text`: its node and its name.
+    pub fn snapshot_with(&self, group: GroupId, text: &str) -> Option<(NodeId, String)> {
         let has_it =
             |node: &NodeId| String::from_utf8_lossy(&Disk::simulated(*node).read_blob()).contains(text);
-        self.nodes[&group].all().find(has_it).map(|node| self.call_log.name(node))
+        self.nodes[&group].all().find(has_it).map(|node| (node, self.call_log.name(node)))
     }
 
     /// Runs a separate storm against each group for `span`, under a client workload and with controllers starting and

@@ -291,6 +291,12 @@ impl ShardCluster {
         checked.unwrap_or_else(|violation| self.call_log.fail(violation, None));
     }
 
+    /// Names the nodes that a check of `rule` is about, and returns `rule`. Its report then shows their code and threads.
+    pub fn about(&self, rule: Rule, nodes: impl IntoIterator<Item = NodeId>) -> Rule {
+        self.call_log.context.involve(rule, nodes);
+        rule
+    }
+
     /// Records a duration as a metric: see [`Context::measure`].
     pub fn measure(&mut self, name: &str, time: Duration) {
         self.call_log.context.measure(name, time.as_secs_f64());

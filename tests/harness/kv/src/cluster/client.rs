@@ -6,10 +6,10 @@ use std::rc::Rc;
 
 use crate::handles::{ClientHandle, make_client};
 use harness_core::limits::ANSWER_WITHIN;
-use harness_core::{Context, Fact, Task, Violation, node_of, rule};
+use harness_core::{Context, Fact, Task, node_of, rule};
 use labcheck::KvInput;
 use labrpc::sync::{Arc, Mutex};
-use labrpc::{Handlers, NodeId, Peer, World};
+use labrpc::{Handlers, NodeId, Peer};
 
 use super::request_log::RequestLog;
 use crate::history::{History, Invocation};
@@ -22,16 +22,10 @@ pub struct Client(pub(super) usize);
 /// A slot for a student's client, which is created on its own node.
 pub(crate) type Slot = Arc<Mutex<Option<Arc<ClientHandle>>>>;
 
-/// Starts the student's client with the given `number` on a new node that is connected to all servers.
-///
-/// # Errors
-///
-/// If the client's `make` does not return.
-pub(crate) fn start_client(
-    world: &World,
-    number: usize,
-    servers: usize,
-) -> Result<(NodeId, Slot), Violation> {
+/// Starts the student's client with the given `number` on a new node that is connected to all servers. Fails the run if its
+/// `make` does not return.
+pub(crate) fn start_client(context: &Context, number: usize, servers: usize) -> (NodeId, Slot) {
+    let world = context.world();
     let node = world.add_node(&format!("C{number}"));
     let peers = (0..servers).map(|server| Peer::simulated(node_of(server))).collect();
     let slot = Slot::default();
@@ -43,10 +37,11 @@ pub(crate) fn start_client(
     let expected = format!("C{number}'s `make` returns");
     if started.is_err() {
         let seen = format!("C{number}'s `make` has not returned after {} s", ANSWER_WITHIN.as_secs());
-        return Err(Violation::new(rule::MAKE_RETURNS, expected, seen));
+        context.involve(rule::MAKE_RETURNS, [node]);
+        context.fail(rule::MAKE_RETURNS, expected, seen);
     }
     world.note_fact(NodeId::TESTER, || Fact::Checked(expected));
-    Ok((node, slot))
+    (node, slot)
 }
 
 /// An operation that a client has invoked. A get or a swap returns a value.

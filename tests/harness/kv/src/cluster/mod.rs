@@ -157,8 +157,7 @@ impl KvCluster {
     /// Starts a client that is connected to all servers.
     pub fn new_client(&mut self) -> Client {
         let number = self.clients.len();
-        let started = start_client(self.world(), number, self.servers.len());
-        let (node, code) = started.unwrap_or_else(|violation| self.context().end_run(violation));
+        let (node, code) = start_client(self.context(), number, self.servers.len());
         self.clients.push(ClientNode {
             node,
             context: self.context().clone(),

@@ -104,8 +104,7 @@ impl ClientScript {
     /// does not return.
     pub fn new_client(&mut self) -> ClientNumber {
         let number = self.clients.len();
-        let started = start_client(self.context.world(), number, self.servers);
-        self.clients.push(started.unwrap_or_else(|violation| self.context.end_run(violation)));
+        self.clients.push(start_client(&self.context, number, self.servers));
         number
     }
 
