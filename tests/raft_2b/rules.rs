@@ -17,7 +17,7 @@ use harness::{
     AGREED_WITHIN, FollowerLog, Graded, HeardOften, NO_ENTRY, POLL_INTERVAL, RaftRequest, Script, append,
     command, entry_id, rule, vote_request_with,
 };
-use labraft::{AppendEntriesArgs, AppendEntriesReply, ApplyMsg, EntryId, RequestVoteReply, Term};
+use labraft::{AppendEntriesArgs, AppendEntriesReply, ApplyMsg, EntryId, Term};
 use labrpc::Request;
 
 /// The expected behaviour, the preceding entry, the entries' terms, and whether the server must accept the entries.
@@ -339,7 +339,7 @@ pub(super) fn refused_by_later_term(test: Graded) {
         let term = script.elect();
         script.start_as_leader(&command("a"));
         let later = term + 7;
-        script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
+        script.deny_votes();
         script.answer_appends(move |_, _| AppendEntriesReply { term: later, success: false, conflict: None });
         script.wait(Duration::from_secs(1));
         let (now, is_leader) = script.get_state();

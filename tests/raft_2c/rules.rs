@@ -195,7 +195,7 @@ pub(super) fn candidacy_is_saved(test: Graded) {
             format_args!("S0 is leader in term {term}, but its disk has {disk:?}"),
         );
         script.restart();
-        script.answer_votes(|_, args| labraft::RequestVoteReply { term: args.term, vote_granted: false });
+        script.deny_votes();
         let again = script.request_vote(1, vote_request_with(term, 1, entry_id(9, term)));
         script.expect(
             rule::ONE_VOTE,

@@ -136,5 +136,5 @@ fn hold_votes(script: &mut Script) -> Term {
 }
 
 fn deny_votes(script: &Script) {
-    script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
+    script.deny_votes();
 }

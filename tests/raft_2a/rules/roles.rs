@@ -95,7 +95,7 @@ pub(super) fn refused_candidate_adopts(script: &mut Script) {
 pub(super) fn denials_keep_timer(script: &mut Script) {
     const PROMPT: Duration = Duration::from_millis(5);
     const IN_TIME: Duration = Duration::from_millis(180);
-    script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
+    script.deny_votes();
     let led = script.lead(1);
     script.hold_replies(1);
     script.cut_replies(2);
@@ -337,7 +337,7 @@ pub(super) fn waits_after_stepping_down(script: &mut Script) {
         // This is longer than any election timeout in use.
         script.sleep(Duration::from_secs(3));
         script.forget();
-        script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
+        script.deny_votes();
         script.answer_appends(reply(5));
         script.next_request(DEPOSED_WITHIN, |arrived| arrived.request.is_leaders());
         script.next_request(AT_ONCE, |arrived| arrived.is_candidacy_after(term)).is_some()

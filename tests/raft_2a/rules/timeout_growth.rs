@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use harness::{SILENCE_MAX, Script, TIMEOUT_GROWTH_MAX, rule};
-use labraft::RequestVoteReply;
 
 // The fairness of `TIMEOUT_GROWTH_MAX` depends on these sample sizes.
 const EARLY_SAMPLES: usize = 6;
@@ -55,7 +54,7 @@ pub(super) fn check_after_outage(script: &Script, initial: Duration) {
 /// The time from a new leader's heartbeat until S0 leaves that term, capped at about [`SILENCE_MAX`].
 fn sample(script: &Script) -> Duration {
     // A win could reset the state that has built up.
-    script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
+    script.deny_votes();
     let term = script.lead(1);
     let heard = script.now();
     script.wait_until(SILENCE_MAX, POLL, || script.get_state().0 > term);

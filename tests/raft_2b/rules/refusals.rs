@@ -10,7 +10,7 @@ use harness::{
     vote_request,
 };
 use labgrading::Class;
-use labraft::{AppendEntriesArgs, ConflictHint, EntryId, RequestVoteReply, Term};
+use labraft::{AppendEntriesArgs, ConflictHint, EntryId, Term};
 
 use super::candidates::claimed_last;
 
@@ -101,7 +101,7 @@ fn lead(script: &mut Script, after: Term) -> Term {
     let before = script.applied().len();
     script.start_as_leader(&command(&format!("of term {term}")));
     script.wait_applied(before + 1);
-    script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
+    script.deny_votes();
     term
 }
 

@@ -39,7 +39,7 @@ pub(super) fn on_each_path(script: &mut Script) {
             let term = old + AHEAD;
             path(script, term);
             script.wait_until(DEPOSED_WITHIN, SCRIPT_POLL, || script.get_state().0 >= term);
-            script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
+            script.deny_votes();
             let story = format!("S0 learned of term {term} from {source}");
             if is_vote {
                 check_vote(script, term, &story)

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use harness::{NO_ENTRY, Rule, Script, append, entry_id, index_of, rule, snapshot};
-use labraft::{ApplyMsg, EntryId, Index, InstallSnapshotArgs, RequestVoteReply, Term};
+use labraft::{ApplyMsg, EntryId, Index, InstallSnapshotArgs, Term};
 
 /// The leader's term, far above any that S0 could have reached on its own.
 const TERM: Term = 100;
@@ -100,7 +100,7 @@ fn check_ignores_snapshot(script: &Script, old: Index, rule: Rule, expected: &st
 
 /// S0 has entry 1 of term 5. A stale leader keeps sending a snapshot that is ahead of that log, or one that is not.
 pub(super) fn stale_snapshots_keep_timer(script: &mut Script) {
-    script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
+    script.deny_votes();
     let timeouts = script.watch_timeouts();
     for last in [entry_id(10, 5), entry_id(1, 5)] {
         script.lead(1);

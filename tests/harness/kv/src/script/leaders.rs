@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use harness_raft::{Script, heartbeat};
 use parking_lot::Mutex;
-use raft_types::{AppendEntriesArgs, AppendEntriesReply, Entry, Index, RequestVoteReply, Term};
+use raft_types::{AppendEntriesArgs, AppendEntriesReply, Entry, Index, Term};
 
 /// Far above any term that S0 has reached on its own.
 const TERM_GAP: Term = 100;
@@ -45,7 +45,7 @@ impl Majority {
 
     /// Makes S1 the leader of a new term, which is returned. S0 gets no votes until the script elects it.
     pub(super) fn take_over(&self, script: &Script) -> Term {
-        script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
+        script.deny_votes();
         self.0.lock().1 += TERM_GAP;
         self.term()
     }

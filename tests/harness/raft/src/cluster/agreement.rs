@@ -343,8 +343,11 @@ impl Cluster {
             // The leader's last acknowledgement is the input that should have committed the entry.
             rule = rule.after(Input::Acknowledgement);
         }
-        let others = voters.into_iter().filter(|_| behind.is_none());
-        self.about(rule, behind.into_iter().chain(self.last_leader()).chain(others))
+        let mut awaited: Vec<ServerId> = behind.into_iter().chain(self.last_leader()).collect();
+        if behind.is_none() {
+            awaited.extend(voters);
+        }
+        self.about(rule, awaited)
     }
 
     /// The last applied index of each member.

@@ -60,7 +60,7 @@ impl Script {
     fn ignores_candidates(&self) -> Option<Violation> {
         let ignored = self.ignored.take()?;
         let at = self.now();
-        self.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
+        self.deny_votes();
         self.sleep(SILENCE);
         let later = ignored + 1_000;
         let late = super::vote_request(later, 1);

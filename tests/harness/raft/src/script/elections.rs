@@ -36,7 +36,10 @@ impl Script {
     pub fn wait_for_candidate(&mut self, after: Term) -> (Duration, RequestVoteArgs) {
         let is_candidacy = |arrived: &Arrived| arrived.is_candidacy_after(after);
         let mut stood = self.next_request(STANDS_WITHIN, is_candidacy);
-        if stood.is_none() && self.has_won_early() {
+        if stood.is_none()
+            && let Some(term) = self.claimed_leadership()
+        {
+            self.check_may_lead(term);
             // A leader need not request votes.
             self.depose();
             stood = self.next_request(STANDS_WITHIN, is_candidacy);
@@ -46,9 +49,15 @@ impl Script {
             _ => self.fail(
                 rule::STANDS_WITHOUT_LEADER,
                 format_args!("S0 requests votes within {:.1} s", STANDS_WITHIN.as_secs_f64()),
-                match after.max(self.last_candidacy()) {
-                    0 => "S0 did not request votes, although it heard from no leader".to_string(),
-                    term => {
+                match self.last_candidacy() {
+                    None if after == 0 => {
+                        "S0 did not request votes, although it heard from no leader".to_string()
+                    }
+                    Some(0) if after == 0 => {
+                        "S0 requested votes only in term 0, instead of starting a new term".to_string()
+                    }
+                    last => {
+                        let term = after.max(last.unwrap_or(0));
                         format!("S0 requested no votes after term {term}, although it heard from no leader")
                     }
                 },
@@ -56,11 +65,12 @@ impl Script {
         }
     }
 
-    /// The highest term in which a peer has received a vote request from S0, or 0.
-    fn last_candidacy(&self) -> Term {
+    /// The highest term in which a peer has received a vote request from S0.
+    fn last_candidacy(&self) -> Option<Term> {
         let peers = self.peers.lock();
-        let candidacies = peers.arrived.iter().filter(|arrived| arrived.is_candidacy_after(0));
-        candidacies.map(|arrived| arrived.request.term()).max().unwrap_or(0)
+        let candidacies =
+            peers.arrived.iter().filter(|arrived| matches!(arrived.request, RaftRequest::Vote(_)));
+        candidacies.map(|arrived| arrived.request.term()).max()
     }
 
     /// Elects S0 with the votes of all peers, and returns its term. Fails the run if S0 does not become leader.

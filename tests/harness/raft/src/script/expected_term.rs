@@ -40,7 +40,7 @@ impl ExpectedTerm {
     /// The term in which the script has elected S0, and a higher one that S0 has since entered on its own.
     pub(super) fn left_leadership(&self) -> Option<(Term, Term)> {
         let State { expected, is_leader, higher, .. } = self.0.get();
-        Some((expected, higher.filter(|_| is_leader)?))
+        if is_leader { Some((expected, higher?)) } else { None }
     }
 
     /// A sentence for the report, if S0 is in a higher term than the script expects.

@@ -3,16 +3,22 @@
 //! For example, a script waits in vain for an election, because S0 is leader. If S0 has won that term with a majority, the script
 //! deposes it and waits again. If S0 has counted a vote from an earlier term, the report is about that vote.
 
+use std::collections::BTreeSet;
+
 use harness_core::{Violation, majority, rule};
-use raft_types::Term;
+use raft_types::{ServerId, Term};
 
 use super::Script;
 
 impl Script {
-    /// True if S0 is leader, and has the right to be. Fails the run if S0 is leader without that right.
-    pub(super) fn has_won_early(&self) -> bool {
-        // A server that cannot answer keeps the report about the wait.
-        let Ok(Some((term, true))) = self.server.get_state(self.world()) else { return false };
+    /// The term in which S0 claims to be leader. A server that cannot answer has none, so the report stays about the wait.
+    pub(super) fn claimed_leadership(&self) -> Option<Term> {
+        let (term, is_leader) = self.server.get_state(self.world()).ok()??;
+        is_leader.then_some(term)
+    }
+
+    /// Fails the run if S0 has no right to lead `term`.
+    pub(super) fn check_may_lead(&self, term: Term) {
         let heard = self.expected_term.highest_heard();
         if heard > term {
             self.fail(
@@ -33,13 +39,10 @@ impl Script {
             );
         }
         self.check_majority(term);
-        true
     }
 
     fn check_majority(&self, term: Term) {
-        let mut votes = self.message_log.votes();
-        votes.sort_unstable();
-        votes.dedup();
+        let votes: BTreeSet<(Term, ServerId)> = self.message_log.votes().into_iter().collect();
         let needed = majority(self.servers());
         let received = 1 + votes.iter().filter(|(voted_in, _)| *voted_in == term).count();
         // 2F's checkpoints count the votes of a changing membership themselves.

@@ -128,8 +128,9 @@ impl Script {
             });
             let Some(stand) = stand else {
                 self.note_wait(began);
-                // The peers deny their votes, so this fails the run if S0 is leader.
-                self.has_won_early();
+                if let Some(term) = self.claimed_leadership() {
+                    self.check_may_lead(term);
+                }
                 self.fail(
                     rule,
                     format_args!("S0 starts {election} election, because it hears from no current leader"),

@@ -4,8 +4,7 @@ use harness_core::node_of;
 use harness_raft::{RaftRequest, append, entry_id, snapshot};
 use labrpc::Disk;
 use raft_types::{
-    AppendEntriesArgs, Bytes, Entry, EntryId, Index, InstallSnapshotArgs, RequestVoteReply, SavedState,
-    Storage, Term,
+    AppendEntriesArgs, Bytes, Entry, EntryId, Index, InstallSnapshotArgs, SavedState, Storage, Term,
 };
 
 use super::plan::{Filler, Move};
@@ -207,7 +206,7 @@ impl<M: Model, W: Workload<M>> Run<'_, M, W> {
         let commit = leader.last_entry().index;
         let raft = &mut self.script.raft;
         // S0 may time out before its snapshot is on disk, and must not win without the entries that follow.
-        raft.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
+        raft.deny_votes();
         raft.install_snapshot(
             1,
             InstallSnapshotArgs { snapshot: leader.snapshot, ..snapshot(term, 1, covered) },
