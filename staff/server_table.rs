@@ -55,6 +55,15 @@ fn shown_row(header: &str, row: &str) -> Row {
         .collect()
 }
 
+/// True if a cell, such as `5`, `5+` or `?`, is right about the true value.
+fn allows(cell: &str, value: &str) -> bool {
+    let number = |text: &str| text.parse::<usize>().expect("it is an index");
+    match cell.strip_suffix('+') {
+        Some(least) => number(value) >= number(least),
+        None => cell == "?" || cell == value,
+    }
+}
+
 /// The last two states that the current incarnation on `node` has logged. They differ only during a save.
 fn true_rows(trace: &Trace, node: usize, at: Duration) -> Vec<Row> {
     let past = &trace.events[..trace.events.partition_point(|event| event.at <= at)];
@@ -90,8 +99,7 @@ fn every_cell_is_right_or_unknown() {
                 }
                 for (column, cell) in shown_row(&table[0], row) {
                     assert!(
-                        cell == "?"
-                            || truth.iter().any(|row| row.get(&column).map_or("", String::as_str) == cell),
+                        truth.iter().any(|row| allows(&cell, row.get(&column).map_or("", String::as_str))),
                         "seed {seed}, at {at:?}: column {column} should be {:?}:\n{}\n{row}",
                         truth[0].get(&column),
                         table[0],
