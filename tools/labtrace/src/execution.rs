@@ -167,7 +167,7 @@ pub struct FieldRead {
     /// expression.
     pub key: Option<String>,
     /// The least number of fields that it lies within: 1 for the `term` of `state.log[i].term`.
-    pub depth: usize,
+    pub nesting: usize,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -160,7 +160,10 @@ impl Claims<'_> {
             return Some(format!("the waits add up to {parts:.3} s, but the operation took {whole:.3} s"));
         }
         // A median is about other runs too.
-        let said = took(observed).filter(|_| !observed.contains("half of the runs"))?;
+        if observed.contains("half of the runs") {
+            return None;
+        }
+        let said = took(observed)?;
         (exceeds(said, whole) || exceeds(whole, said))
             .then(|| format!("the operation is said to take both {said:.3} s and {whole:.3} s"))
     }

@@ -22,7 +22,8 @@ pub(super) fn flaw(trace: &TraceFile) -> Option<String> {
         return Some(flaw);
     }
     let rows = |kind| report.section(kind).map_or(&[][..], |section| &section.rows);
-    if let Some(&node) = diagnosis.nodes.first().filter(|_| diagnosis.is_timeout)
+    if diagnosis.is_timeout
+        && let Some(&node) = diagnosis.nodes.first()
         && !matches!(rows(SectionKind::Threads), [Row::Detail(first), ..] if first.node == Some(node))
     {
         return Some(format!("it says nothing about the threads of {}", trace.names[node]));

@@ -102,7 +102,7 @@ pub(crate) fn comparison(
     width: usize,
 ) -> String {
     let (stage, path) = (stage.to_uppercase(), answer.path);
-    let model = Vec::from_iter(answer.before.iter().chain(&answer.written));
+    let model: Vec<&Item> = answer.before.iter().chain(&answer.written).collect();
     if is_own_design(answer, &model, students) {
         let opening = format!(
             "Your {path} shares too few functions with the model solution to compare them.\n\

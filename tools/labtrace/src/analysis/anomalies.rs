@@ -272,8 +272,8 @@ impl<'a> Search<'a> {
         let (follower, last) = heartbeats.next()?;
         let (_, first) = heartbeats.filter(|(to, _)| *to == follower).nth(HEARTBEATS as usize - 1)?;
         let interval = (last - first) / HEARTBEATS;
-        let (name, follower) = (self.name(node), self.name(follower));
-        let text = format!("{name} sent {follower} a heartbeat every {}.", span(interval));
+        let text =
+            format!("{} sent {} a heartbeat every {}.", self.name(node), self.name(follower), span(interval));
         (interval < ROUND_TRIP_MIN).then_some(Anomaly { rank: last.as_nanos(), text })
     }
 

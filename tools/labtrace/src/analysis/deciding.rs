@@ -71,7 +71,7 @@ impl<'a> Deciding<'a> {
                         field: &read.field,
                         context: outline.context(row).into_iter().flat_map(named).collect(),
                         at,
-                        nesting: read.depth,
+                        nesting: read.nesting,
                         depth,
                         selects: read.key.is_some(),
                         key: read.key.as_deref().and_then(|variable| value_of(trace, steps, at, variable)),

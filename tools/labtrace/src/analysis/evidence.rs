@@ -10,6 +10,7 @@
 //! | a wrong reply, request or save | the one that produced it |
 //! | a wrong output that only exposes stored state | the one that wrote that state |
 //! | no reaction to an input | see `handling` |
+//! | no election, under a script | the one that last changed the timer |
 //! | a thread is blocked, has exited, or keeps a caller waiting | that thread's last |
 //! | a request to a service goes wrong | see `service` |
 //! | a lock has two holders | see `lock` |
@@ -43,16 +44,23 @@ pub(super) fn choose(
     node: Option<usize>,
     find: impl FnOnce() -> Vec<Evidence>,
 ) -> Vec<Evidence> {
-    let (at, has_line) = (question.moment.at, question.line.is_some());
-    let rejected = rejected_call(trace, at).filter(|_| !has_line).and_then(|call| method_call(trace, call));
-    let mut evidence =
-        Vec::from_iter(node.filter(|_| !has_line).and_then(|node| decrease(trace, question, node)));
+    let at = question.moment.at;
+    let mut evidence = Vec::new();
+    let mut rejected = None;
+    if question.line.is_none() {
+        evidence.extend(node.and_then(|node| decrease(trace, question, node)));
+        rejected = rejected_call(trace, at).and_then(|call| method_call(trace, call));
+    }
     // If another node was waiting for that call's effect, either may be at fault.
     let is_alone = rejected.is_some()
         && (question.symptom != Symptom::Timeout
             || rejected_call(trace, at).is_some_and(|call| Some(call.node) == node));
     evidence.extend(rejected.into_iter().chain(if is_alone { Vec::new() } else { find() }));
-    if evidence.is_empty() && question.is_action && question.witness.is_none() {
+    // An election that does not start has no call of its own, but the timer's last change shows when it was due.
+    let awaits_timer = question.is_scripted
+        && question.symptom == Symptom::Timeout
+        && question.subjects.first() == Some(&Subject::Timer);
+    if evidence.is_empty() && (question.is_action || awaits_timer) && question.witness.is_none() {
         evidence.extend(node.and_then(|node| last_write(trace, question, node, at)));
     }
     complete(trace, question, evidence)

@@ -126,8 +126,7 @@ fn outline<'a>(
         node_at.insert(at, (node, outer.is_some()));
     }
     let mut folded_changes = BTreeMap::new();
-    let is_about_timers = question.symptom == Symptom::Timeout
-        && question.subjects.first() <= Some(&Subject::Timer)
+    let is_about_timers = (question.symptom == Symptom::Timeout && question.is_about_elections())
         || question.subjects.contains(&Subject::Timer);
     for (at, effect) in effects {
         let Some(&(node, is_folded)) = node_at.get(&at) else { continue };

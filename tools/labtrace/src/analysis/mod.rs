@@ -121,9 +121,7 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     ranked.retain(|event| !stuck.as_ref().is_some_and(|stuck| stuck.includes(trace, event.index)));
     let witnessed = question.witness.map(|witness| witness::select(trace, question, witness));
     let witnessed = witnessed.filter(|selection| !selection.lines.is_empty());
-    let of_witness: Vec<usize> =
-        witnessed.iter().flat_map(|selection| selection.lines.keys().copied()).collect();
-    let nodes = subjects(trace, question, &of_witness);
+    let nodes = subjects(trace, question);
     let subject = nodes.first().copied();
     let threads = thread_section(trace, question, &nodes);
     let replicas = service::replicas(trace, question);
@@ -146,14 +144,8 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
             (None, None) if nodes.is_empty() && question.line.is_none() => Vec::new(),
             (None, None) => {
                 let futile = stuck.as_ref().map_or(&[][..], |stuck| &stuck.futile);
-                evidence::direct(
-                    trace,
-                    question,
-                    &nodes,
-                    obstacle,
-                    rejected_event(trace, question, &chain),
-                    futile,
-                )
+                let event = rejected_event(trace, question, &chain);
+                evidence::direct(trace, question, &nodes, obstacle, event, futile)
             }
         }
     };
@@ -191,7 +183,9 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         line.starts_with(HARNESS) || (has_life && !code.is_empty() && trace.execution.is_rafts(line))
     };
     let mut involved = nodes.clone();
-    involved.extend(reported.iter().filter(|_| subject.is_some()).map(|&event| trace.events[event].node));
+    if subject.is_some() {
+        involved.extend(reported.iter().map(|&event| trace.events[event].node));
+    }
     let stalls = stalls::stalls(trace, question, &involved, is_ignored, &reported);
     let is_timeout = question.symptom == Symptom::Timeout;
     // A request's life says all that matters about a wrong result.

@@ -128,4 +128,9 @@ impl Question<'_> {
     pub(crate) fn is_above_raft(&self) -> bool {
         self.subjects.first().is_some_and(|subject| !subject.is_rafts())
     }
+
+    /// True if the rule is about terms, votes, roles or timers, or if its subject is not known.
+    pub(super) fn is_about_elections(&self) -> bool {
+        self.subjects.first().is_none_or(|&first| first <= Subject::Timer)
+    }
 }

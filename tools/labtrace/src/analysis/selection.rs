@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::calls::activations_up_to;
 use super::evidence::rejected_call;
 use super::replication::stuck_follower;
-use super::{Question, Witness, lock, service, subjects, witness};
+use super::{Question, Witness, lock, service, subjects};
 use crate::execution::{Activation, Rejected};
 use crate::steps::{STEPS_MAX, TRIGGERS_MAX};
 use crate::trace::Trace;
@@ -34,11 +34,8 @@ pub struct Selection {
 /// The selection for a run that fails, or without a `question` ends, at time `focus`.
 pub fn select(trace: &Trace, question: Option<Question<'_>>, focus: Duration, is_full: bool) -> Selection {
     let explanation = question.and_then(|question| {
-        let witnessed = question.witness.map(|witness| witness::select(trace, question, witness));
-        let events: Vec<usize> =
-            witnessed.iter().flat_map(|selection| selection.lines.keys().copied()).collect();
-        let subject = *subjects(trace, question, &events).first()?;
-        service::explain(&service::replicas(trace, question)?, question, subject)
+        let replicas = service::replicas(trace, question)?;
+        service::explain(&replicas, question, *subjects(trace, question).first()?)
     });
     let mut events = explanation.map(|explanation| explanation.suspects).unwrap_or_default();
     let origin = events.first().map(|&event| trace.sources[event].serial);

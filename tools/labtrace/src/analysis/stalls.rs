@@ -10,7 +10,7 @@ use super::focus::failed_exchange;
 use super::question::{Question, Symptom};
 use crate::describe::seconds;
 use crate::event::{Event, EventKind, Stall};
-use crate::execution::WaitKind;
+use crate::execution::{Wait, WaitKind};
 use crate::report::{Detail, Level, Row};
 use crate::trace::{Act, Trace};
 
@@ -61,21 +61,20 @@ pub(super) fn stalls(
     let handler = exchange.and_then(|exchange| trace.execution.wait(trace.origin(exchange.reply).wait));
     let is_handlers = |(event, stall): &(&Event, &Stall)| {
         let mut waits = trace.execution.waits_of(handler.map(|last| last.id));
-        waits.any(|wait| {
-            wait.kind == WaitKind::Stall && (wait.since, wait.until) == (event.at, Some(stall.until))
-        })
+        waits.any(|wait| is_wait_of(wait, event, stall))
     };
     stalls.retain(|one| !is_ignored(&one.1.line) || is_handlers(one));
     if stalls.iter().any(is_handlers) {
         stalls.retain(is_handlers);
     } else if let Some(Exchange { arrival, reply, .. }) = exchange {
         // Another request's handler may have changed the result, but a stall in it delays no other.
-        let is_rival =
-            |stall: &Stall| question.symptom != Symptom::Latency || !stall.thread.ends_with(" handler'");
+        let is_rival = |(event, stall): &(&Event, &Stall)| {
+            question.symptom != Symptom::Latency || !is_in_a_handler(trace, event, stall)
+        };
         let is_during = |(event, stall): &(&Event, &Stall)| {
             event.node == trace.events[reply].node && stall.until >= trace.events[arrival].at
         };
-        stalls.retain(|one| is_during(one) && is_rival(one.1));
+        stalls.retain(|one| is_during(one) && is_rival(one));
     } else if !events.is_empty() {
         stalls.retain(|(event, stall)| events.iter().any(|&index| is_affected(trace, index, event, stall)));
     }
@@ -116,6 +115,16 @@ fn is_affected(trace: &Trace, index: usize, event: &Event, stall: &Stall) -> boo
                 && update.node == event.node
                 && update.thread == stall.thread.trim_matches('\'')
         })
+}
+
+/// True if `wait` is how the execution records this stall.
+fn is_wait_of(wait: &Wait, event: &Event, stall: &Stall) -> bool {
+    wait.kind == WaitKind::Stall && wait.since == event.at && wait.until == Some(stall.until)
+}
+
+fn is_in_a_handler(trace: &Trace, event: &Event, stall: &Stall) -> bool {
+    let wait = trace.execution.waits.iter().rfind(|wait| is_wait_of(wait, event, stall));
+    wait.is_some_and(|wait| trace.execution.threads[wait.thread].spawned_at.is_none())
 }
 
 fn rows_of(trace: &Trace, event: &Event, stall: &Stall, meanwhile: &[usize]) -> Vec<Row> {

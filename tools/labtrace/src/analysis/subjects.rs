@@ -7,13 +7,14 @@
 use super::evidence::{rejected_call, without_column};
 use super::latency::slow_node;
 use super::question::{Question, Symptom};
+use super::witness;
 use crate::event::EventKind;
 use crate::execution::Wait;
 use crate::meaning::Subject;
 use crate::trace::Trace;
 
-/// The subjects, most relevant first. `witnessed` are the events of the question's witness.
-pub(super) fn subjects(trace: &Trace, question: Question<'_>, witnessed: &[usize]) -> Vec<usize> {
+/// The subjects, most relevant first.
+pub(super) fn subjects(trace: &Trace, question: Question<'_>) -> Vec<usize> {
     let mut named = Vec::new();
     for node in question.moment.node.into_iter().chain(trace.involved.nodes.iter().copied()) {
         if is_real(trace, node) && !named.contains(&node) {
@@ -23,17 +24,21 @@ pub(super) fn subjects(trace: &Trace, question: Question<'_>, witnessed: &[usize
     if !named.is_empty() {
         return named;
     }
+    let implied = last_of_witness(trace, question)
+        .or_else(|| rejected_call(trace, question.moment.at).map(|call| call.node))
+        .or_else(|| under_script(trace, question))
+        .or_else(|| slow_node(trace, question))
+        .or_else(|| last_of_proof(trace, question))
+        .or_else(|| at_named_line(trace, question));
+    implied.into_iter().collect()
+}
+
+/// The node of the last event that the check has cited: a client for a rule about clients, and otherwise a server.
+fn last_of_witness(trace: &Trace, question: Question<'_>) -> Option<usize> {
     let is_about_client = question.subjects == [Subject::Client];
-    let of_witness = witnessed.iter().rev().map(|&event| trace.events[event].node);
-    of_witness
-        .filter(|&node| is_real(trace, node) && trace.is_client(node) == is_about_client)
-        .chain(rejected_call(trace, question.moment.at).map(|call| call.node))
-        .chain(under_script(trace, question))
-        .chain(slow_node(trace, question))
-        .chain(last_of_proof(trace, question))
-        .chain(at_named_line(trace, question))
-        .take(1)
-        .collect()
+    let cited = witness::select(trace, question, question.witness?);
+    let mut nodes = cited.lines.keys().map(|&event| trace.events[event].node);
+    nodes.rfind(|&node| is_real(trace, node) && trace.is_client(node) == is_about_client)
 }
 
 /// False for the tester, and for a server that it plays.

@@ -182,8 +182,10 @@ fn waits_on(trace: &Trace, question: Question<'_>, node: usize, open: &[&Wait], 
     for waits in &mut groups {
         waits.sort_by_key(|wait| !is_test_call(wait));
         // An older call to the same server was abandoned, or belongs to an earlier term.
-        let callee = waits[0].callee.filter(|_| !is_test_call(waits[0]));
-        if let Some(latest) = waits.iter().rposition(|wait| callee.is_some() && wait.callee == callee) {
+        if let Some(callee) = waits[0].callee
+            && !is_test_call(waits[0])
+            && let Some(latest) = waits.iter().rposition(|wait| wait.callee == Some(callee))
+        {
             waits.swap(0, latest);
         }
     }
@@ -270,7 +272,6 @@ fn urgency(trace: &Trace, question: Question<'_>, wait: &Wait, memory: &Memory) 
     let thread = &execution.threads[wait.thread];
     let is_rafts = wait.line.as_ref().is_some_and(|line| execution.is_rafts(line));
     let job = if is_rafts { thread.name.as_deref().and_then(Subject::of_thread) } else { None };
-    let is_about_elections = question.subjects.first().is_none_or(|&first| first <= Subject::Timer);
     let is_first_call = || {
         execution
             .waits_of(wait.previous)
@@ -285,7 +286,7 @@ fn urgency(trace: &Trace, question: Question<'_>, wait: &Wait, memory: &Memory) 
         (.., Some(Subject::Applied)) if memory.commit.is_some() && memory.applied == memory.commit => {
             Urgency::Idle
         }
-        (.., Some(Subject::Timer)) if !is_about_elections || memory.role == Some(Role::Leader) => {
+        (.., Some(Subject::Timer)) if !question.is_about_elections() || memory.role == Some(Role::Leader) => {
             Urgency::Routine
         }
         _ => Urgency::Ordinary,

@@ -26,13 +26,26 @@ fn writer(trace: &Trace, verb: &str, update: &Update, write: &Write) -> Option<E
 }
 
 /// The last write on `node` that lowered one of the rule's variables, although Raft only ever raises that one.
+///
+/// `last_applied` follows `commit_index`. So if both have fallen, this is the write to `commit_index`.
 pub(super) fn decrease(trace: &Trace, question: Question<'_>, node: usize) -> Option<Evidence> {
+    let updates = since_start(trace, node, question.moment.at);
+    let (mut update, mut write) = last_decrease(&updates, question.subjects)?;
+    if write.field.standard() == Some(Subject::Applied)
+        && let Some(cause) = last_decrease(&updates, &[Subject::Commit])
+        && cause.0.at <= update.at
+    {
+        (update, write) = cause;
+    }
+    writer(trace, "lowered", update, write)
+}
+
+fn last_decrease<'a>(updates: &[&'a Update], subjects: &[Subject]) -> Option<(&'a Update, &'a Write)> {
     let is_wrong = |write: &&Write| {
-        let subject = write.field.standard().filter(|subject| question.subjects.contains(subject));
+        let subject = write.field.standard().filter(|subject| subjects.contains(subject));
         subject.is_some_and(Subject::is_monotonic) && write.is_decrease()
     };
-    let mut updates = since_start(trace, node, question.moment.at).into_iter().rev();
-    updates.find_map(|update| writer(trace, "lowered", update, update.writes.iter().find(is_wrong)?))
+    updates.iter().rev().find_map(|&update| Some((update, update.writes.iter().find(is_wrong)?)))
 }
 
 /// The last write on `node`, up to time `at`, to the first of the rule's subjects that has one. If there is none since a

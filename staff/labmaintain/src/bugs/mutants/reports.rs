@@ -118,9 +118,10 @@ fn bundle_of(lab: &Lab, tree: &WorkTree, cases: &[&Case<'_>]) -> Result<Bundle, 
         others = rest;
         members.extend(Member::of(&case.name, tree.files(), &Overlay { files: own, ..case.overlay.clone() }));
     }
-    let bundle = Bundle::of(&members, tree.files()).filter(|_| members.len() == cases.len());
-    let mut bundle =
-        bundle.ok_or_else(|| Error::Kit(format!("the mutants of lab {} cannot share a build", lab.id)))?;
+    let mut bundle = match Bundle::of(&members, tree.files()) {
+        Some(bundle) if members.len() == cases.len() => bundle,
+        _ => return Err(Error::Kit(format!("the mutants of lab {} cannot share a build", lab.id))),
+    };
     bundle.overlay.files.extend(others);
     bundle.overlay.without.extend_from_slice(&cases[0].overlay.without);
     Ok(bundle)

@@ -22,13 +22,18 @@ impl CallOutline {
         let mut shown: BTreeSet<usize> = self.essential().flat_map(|row| self.stack(row)).collect();
         for (index, row) in self.rows.iter().enumerate() {
             let is_open = row.caller.is_none_or(|caller| {
+                let is_getter = self.is_in_getter(index);
                 // A getter's body matters only if it is the whole condition.
                 let is_whole_condition = self.rows[caller].is_decision() && !self.has_operands(caller);
                 let has_decided = deciding.contains(&caller)
                     && !self.is_operand(index, caller)
-                    && (is_whole_condition || !self.is_in_getter(index));
-                let is_source =
-                    sources.contains(&caller) && row.returns_value && !self.is_operand(index, caller);
+                    && (is_whole_condition || !is_getter);
+                // A helper that builds a part of the reply looks like a getter, but its caller shows no value.
+                let is_summarized = !self.rows[caller].values.is_empty() || self.is_in_getter(caller);
+                let is_source = sources.contains(&caller)
+                    && row.returns_value
+                    && !self.is_operand(index, caller)
+                    && !(is_getter && is_summarized);
                 let has_written = self.key.is_none() && self.is_in_writer(index);
                 shown.contains(&caller)
                     && (running.contains(&caller) || has_decided || is_source || has_written)
@@ -41,15 +46,14 @@ impl CallOutline {
             }
         }
         self.close_repeated_calls(&mut shown);
-        self.drop_silent_rows(&mut shown);
+        let mut decisive: Vec<usize> = self.essential().chain(self.reply).chain(sources).collect();
+        decisive.extend(deciding.into_iter().flat_map(|row| self.within(row)));
+        self.drop_silent_rows(&mut shown, decisive);
         shown
     }
 
-    /// Leaves out the rows without a value or an effect, except in the functions that decide the outcome.
-    fn drop_silent_rows(&self, shown: &mut BTreeSet<usize>) {
-        let mut decisive: Vec<usize> = self.essential().chain(self.reply).collect();
-        decisive.extend(self.deciding_rows().into_iter().flat_map(|row| self.within(row)));
-        decisive.extend(self.sources_of_reply());
+    /// Leaves out the rows without a value or an effect, except in the functions that have a `decisive` row.
+    fn drop_silent_rows(&self, shown: &mut BTreeSet<usize>, decisive: Vec<usize>) {
         let kept: BTreeSet<usize> = decisive.into_iter().flat_map(|row| self.siblings(row)).collect();
         for index in (0..self.rows.len()).rev().filter(|index| !kept.contains(index)) {
             let row = &self.rows[index];
@@ -130,7 +134,7 @@ impl CallOutline {
     }
 
     /// The rows whose helpers made the last decision: that of the calls in progress, the `let` behind each of its variables, and
-    /// the callers of a helper that has decided later still.
+    /// the callers of a helper that has decided later still. The condition of an early `return` with the reply counts too.
     fn deciding_rows(&self) -> Vec<usize> {
         let mut rows = Vec::new();
         let mut after = 0;
@@ -141,6 +145,11 @@ impl CallOutline {
         if let Some(later) = (after..self.key.unwrap_or(self.end)).rfind(|&row| self.rows[row].is_decision())
         {
             rows.extend(self.stack(later).skip(1));
+        }
+        for source in self.sources_of_reply() {
+            if self.rows[source].kind() == StatementKind::Exit {
+                rows.extend(self.guard(source));
+            }
         }
         rows
     }

@@ -42,6 +42,6 @@ pub(super) fn reads(syntax: &watching::Syntax) -> Vec<FieldRead> {
     syntax
         .reads
         .iter()
-        .map(|&(field, key, depth)| FieldRead { field: field.into(), key: key.map(String::from), depth })
+        .map(|&(field, key, nesting)| FieldRead { field: field.into(), key: key.map(String::from), nesting })
         .collect()
 }
