@@ -10,7 +10,6 @@
 //! | a wrong reply, request or save | the one that produced it |
 //! | a wrong output that only exposes stored state | the one that wrote that state |
 //! | no reaction to an input | see `handling` |
-//! | no election, under a script | the one that last changed the timer |
 //! | a thread is blocked, has exited, or keeps a caller waiting | that thread's last |
 //! | a request to a service goes wrong | see `service` |
 //! | a lock has two holders | see `lock` |
@@ -22,7 +21,7 @@ use super::handling::{handling, late_reply};
 use super::inputs::last_input;
 use super::piece::{Evidence, method_call};
 use super::positions::{Position, step, step_at, step_of_event, steps_of};
-use super::question::{Question, Symptom};
+use super::question::{Input, Question, Symptom};
 use super::races::race;
 use super::threads::{Obstacle, exited_thread, thread_name};
 use super::writes::{decrease, last_write};
@@ -56,11 +55,7 @@ pub(super) fn choose(
         && (question.symptom != Symptom::Timeout
             || rejected_call(trace, at).is_some_and(|call| Some(call.node) == node));
     evidence.extend(rejected.into_iter().chain(if is_alone { Vec::new() } else { find() }));
-    // An election that does not start has no call of its own, but the timer's last change shows when it was due.
-    let awaits_timer = question.is_scripted
-        && question.symptom == Symptom::Timeout
-        && question.subjects.first() == Some(&Subject::Timer);
-    if evidence.is_empty() && (question.is_action || awaits_timer) && question.witness.is_none() {
+    if evidence.is_empty() && question.is_action && question.witness.is_none() {
         evidence.extend(node.and_then(|node| last_write(trace, question, node, at)));
     }
     complete(trace, question, evidence)
@@ -239,7 +234,9 @@ fn behind_event(trace: &Trace, question: Question<'_>, index: usize) -> Vec<Evid
     let ignored = input.map(|input| handling(trace, input)).unwrap_or_default();
     let found = match (&event.deed, event.message().map(|message| message.way)) {
         (_, Some(Direction::Reply { to })) => {
-            let handled = to.map(|arrival| handling(trace, arrival)).unwrap_or_default();
+            // A snapshot that was sent again finds nothing left to do, so the first one counts.
+            let arrival = if question.input == Some(Input::Snapshot) { input.or(to) } else { to };
+            let handled = arrival.map(|arrival| handling(trace, arrival)).unwrap_or_default();
             // A compaction is not part of any handler, and its damage shows only when one reads the log.
             let is_compacted =
                 question.subjects.first() == Some(&Subject::Snapshot) && question.input.is_none();
