@@ -23,7 +23,7 @@ const REQUESTS: [(&str, Request); 2] = [
 pub(super) fn votes_reach_a_follower(script: &mut Script) {
     for (request, send) in REQUESTS {
         let granted = hold_votes(script);
-        deny_votes(script);
+        script.deny_votes();
         send(script, granted + 10);
         script.release();
         let claims = |arrived: &Arrived| arrived.request.is_leaders() && arrived.request.term() >= granted;
@@ -133,8 +133,4 @@ fn hold_votes(script: &mut Script) -> Term {
     let (_, args) = script.wait_for_candidate(led);
     script.sleep(DELIVERY);
     args.term
-}
-
-fn deny_votes(script: &Script) {
-    script.deny_votes();
 }
