@@ -89,6 +89,7 @@ fn state_outside_of_the_servers_is_refused_before_anything_is_built() {
     fs::write(&file, skeleton).expect("it can be written");
     let server = kit.path().join("labkv/src/server");
     fs::create_dir(&server).expect("a folder can be made");
+    fs::write(server.with_extension("rs"), "mod notes;\n").expect("it can be written");
     fs::write(server.join("notes.rs"), "static mut N: u8 = 0;\n").expect("it can be written");
     assert_snapshot!(refused(&["test", "3a::basic", "--seeds", "1"]));
 }

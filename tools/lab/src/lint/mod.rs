@@ -6,13 +6,14 @@
 //! outside a server is therefore rejected before the build, as are indirect ways to obtain it. A `const`, a `static`
 //! of plain data, and any state inside a server are allowed.
 //!
-//! `rules.rs` lists the rules and their advice. Forbidden constructs are matched token by token, even in tests and
-//! macros, so a keyword cannot be hidden. A macro can still assemble a path from pieces, but the servers' behaviour
-//! then gives it away. Warnings and notes assume honest code: they resolve imports (`names.rs`) and skip tests.
+//! `rules.rs` lists the rules and their advice. Forbidden constructs are matched token by token, even in macros, so a
+//! keyword cannot be hidden. Only test modules are exempt (`graded.rs`). A macro can still assemble a path from pieces, but
+//! the servers' behaviour then gives it away. Warnings and notes assume honest code: they resolve imports (`names.rs`).
 //! `file_names.rs` checks that the grader will find each module's file. `items.rs` splits a file into functions,
 //! for comparisons with answers.
 
 mod file_names;
+mod graded;
 mod items;
 mod layout;
 mod names;
@@ -24,14 +25,15 @@ mod tokens;
 use std::fmt::{self, Display, Write as _};
 
 pub(crate) use self::file_names::{MisnamedFiles, misnamed_files};
+use self::graded::graded_code;
 pub use self::items::items;
 pub(crate) use self::items::{Item, function_at};
 pub(crate) use self::layout::{CodeLine, adopt_names, code_lines};
 use self::names::Names;
 pub(crate) use self::references::references;
 use self::rules::{FILE_NAME, HASH_ORDER, OnFinding, RULES, Reason, Verdict, verdict_on};
+use self::tokens::Token;
 pub use self::tokens::normalized;
-use self::tokens::tokens_of;
 use crate::students::SourceFile;
 
 /// The maximum number of errors or warnings to list. One is enough to act on, and a file may contain thousands.
@@ -136,13 +138,16 @@ fn first_lines(findings: &[Finding]) -> Vec<String> {
 }
 
 fn found_in(files: &[SourceFile], is_wanted: fn(Verdict) -> bool) -> Vec<Finding> {
-    let mut found: Vec<Finding> = files.iter().flat_map(in_file).collect();
+    let mut found = Vec::new();
+    for (file, tokens) in graded_code(files) {
+        found.extend(in_file(file, tokens));
+    }
     found.retain(|finding| is_wanted(finding.verdict));
     found
 }
 
-/// Finds all rule matches in one file, sorted by line.
-fn in_file(file: &SourceFile) -> Vec<Finding> {
+/// Finds all rule matches among a file's `tokens`, sorted by line. Without tokens, it searches the text.
+fn in_file(file: &SourceFile, tokens: Option<Vec<Token>>) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut find = |line: usize, item: &str, verdict: Verdict| {
         found.push(Finding { path: file.path.clone(), line, item: item.to_owned(), verdict, remedy: None });
@@ -153,7 +158,7 @@ fn in_file(file: &SourceFile) -> Vec<Finding> {
         find(1, "#!", verdict_on("#!"));
         return found;
     }
-    let Some(tokens) = tokens_of(&file.text) else {
+    let Some(tokens) = tokens else {
         words_in(&file.text, &mut find);
         find(1, "", Verdict::Note("does not parse"));
         return found;
@@ -382,7 +387,7 @@ mod tests {
             let all = if place.is_file() { vec![place] } else { labgrading::files_under(&place).unwrap() };
             for path in all.into_iter().filter(|path| path.extension().is_some_and(|end| end == "rs")) {
                 let text = std::fs::read_to_string(&path).unwrap();
-                let mut found = in_file(&SourceFile { path: path.display().to_string(), text });
+                let mut found = found_in(&[SourceFile { path: path.display().to_string(), text }], |_| true);
                 found.retain(|finding| !finding.is_about_hash_order());
                 assert_eq!(found, []);
                 count += 1;

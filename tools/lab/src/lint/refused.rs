@@ -1,8 +1,8 @@
-//! Finds forbidden items token by token, including in tests and macros, regardless of how they are imported.
+//! Finds forbidden items token by token, including in macros, regardless of how they are imported.
 
 use super::names::{Name, Names};
 use super::rules::{ALLOWED, HIDDEN, OnFinding, RULES, Verdict, verdict_on};
-use super::tokens::{Kind, Token};
+use super::tokens::{Kind, Token, end_of_group};
 
 /// Finds all uses of forbidden items in a file.
 pub(super) fn find_in(tokens: &[Token], names: &Names, find: &mut OnFinding) {
@@ -137,18 +137,4 @@ fn attributes(tokens: &[Token], find: &mut OnFinding) {
             find(token.line, item, verdict_on(item));
         }
     }
-}
-
-/// The index of the bracket that closes the group around `start`.
-fn end_of_group(tokens: &[Token], start: usize) -> usize {
-    let mut depth = 0_usize;
-    for (at, token) in tokens.iter().enumerate().skip(start) {
-        match token.text.as_str() {
-            "(" | "[" | "{" => depth += 1,
-            ")" | "]" | "}" if depth == 0 => return at,
-            ")" | "]" | "}" => depth -= 1,
-            _ => {}
-        }
-    }
-    tokens.len()
 }

@@ -113,7 +113,9 @@ const TESTS: Reason = Reason {
     problem: "is reserved for the tests",
     advice: "From `labrpc`, a server needs only threads, locks, channels, time, randomness,\n\
              requests and peers. The rest runs the simulation, and would let a server read\n\
-             another server's disk. From `tracing`, it needs the macros, such as `info!`.",
+             another server's disk. From `tracing`, it needs the macros, such as `info!`.\n\
+             If this code is a test, move it to tests/mine.rs, or into a module that has\n\
+             `#[cfg(test)]`.",
 };
 
 const UNSAFE: Reason = Reason {

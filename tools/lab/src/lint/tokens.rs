@@ -42,6 +42,11 @@ impl Token {
     pub(super) fn is_mark(&self, mark: &str) -> bool {
         self.kind == Kind::Mark && self.text == mark
     }
+
+    /// True for an opening bracket of any kind.
+    pub(super) fn opens_group(&self) -> bool {
+        ["(", "[", "{"].iter().any(|mark| self.is_mark(mark))
+    }
 }
 
 /// Splits a file into tokens. Returns `None` on a lexical error, which the compiler explains better.
@@ -113,6 +118,20 @@ pub fn normalized(text: &str) -> Option<Vec<String>> {
             [] => return Some(kept),
         };
     }
+}
+
+/// The index of the bracket that closes the group around `start`.
+pub(super) fn end_of_group(tokens: &[Token], start: usize) -> usize {
+    let mut depth = 0_usize;
+    for (at, token) in tokens.iter().enumerate().skip(start) {
+        match token.text.as_str() {
+            "(" | "[" | "{" => depth += 1,
+            ")" | "]" | "}" if depth == 0 => return at,
+            ")" | "]" | "}" => depth -= 1,
+            _ => {}
+        }
+    }
+    tokens.len()
 }
 
 fn mark(text: &str, line: usize) -> Token {
