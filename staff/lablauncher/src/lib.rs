@@ -52,6 +52,9 @@ pub fn status(catalog: &Catalog) -> Result<u8, Error> {
 /// If the tests cannot be selected, built or run. A failing test is not an error.
 pub fn test(catalog: &Catalog, arguments: &TestArguments, which: &WhichCode) -> Result<u8, Error> {
     let (kit, code) = (Kit::find()?, which.code());
+    if let Some(exit_code) = commands::test_own(catalog, &kit, arguments, code)? {
+        return Ok(exit_code);
+    }
     let tests = code::select(catalog, code, &arguments.names)?;
     commands::test(catalog, &kit, arguments, &tests, code)
 }

@@ -3,8 +3,6 @@
 use std::env;
 use std::process::ExitCode;
 
-harness::use_caching_allocator!();
-
 fn main() -> ExitCode {
     let wanted = env::args().skip_while(|argument| argument != "--exact").nth(1).unwrap_or_default();
     for (path, test) in harness_stages::TESTS {

@@ -66,6 +66,8 @@ pub struct Test {
     pub faults: Faults,
     /// Whether a missing save fails the test.
     pub precautions: Precautions,
+    /// True for a test that a student has written: see [`Test::own`].
+    pub is_own: bool,
 }
 
 /// A name that is neither a stage nor a test.
@@ -88,6 +90,24 @@ impl Display for UnknownName {
 }
 
 impl Test {
+    /// A student's own test, which is in no catalogue. Its ID, such as `mine::crash`, has its program in place of a stage.
+    pub fn own(id: &str) -> Test {
+        Test {
+            id: id.into(),
+            title: String::new(),
+            points: 0,
+            seeds: 20,
+            time_limit_s: 600,
+            step_limit: 20_000_000,
+            is_checkpoint: false,
+            task: None,
+            owning_task: None,
+            faults: Faults::Injected,
+            precautions: Precautions::Enforce,
+            is_own: true,
+        }
+    }
+
     /// The seeds that it runs unless others are named.
     pub fn default_seeds(&self) -> SeedRange {
         SeedRange { first: 1, last: self.seeds }
@@ -110,7 +130,7 @@ impl Test {
 
     /// The path of the test within its stage's binary, such as `stage_2a::initial_election`.
     pub fn path(&self) -> String {
-        format!("stage_{}", self.id)
+        if self.is_own { self.function().into() } else { format!("stage_{}", self.id) }
     }
 
     /// The task from which on the test's result says something about its own task's code.

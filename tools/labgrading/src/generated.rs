@@ -14,8 +14,6 @@ use crate::{Catalog, Requirement, Stage};
 /// includes them with `include!(concat!(env!("OUT_DIR"), "/raft_2a.rs"))`. If the catalogue lacks the stage, a file
 /// marked `#![cfg(in_catalog = "raft_2a")]` compiles to nothing, without warnings.
 ///
-/// The generated file also installs the allocator that enforces the memory limit.
-///
 /// # Panics
 ///
 /// If called outside a build script.
@@ -27,8 +25,7 @@ pub fn write_tests() {
     }
     let package = variable("CARGO_PKG_NAME");
     for stage in catalog.stages.iter().filter(|stage| stage.package == package) {
-        let module = module_of(&catalog, stage, Host::Program);
-        write_stage(stage, &format!("{module}harness::use_caching_allocator!();\n"));
+        write_stage(stage, &module_of(&catalog, stage, Host::Program));
     }
 }
 

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use lab::Error;
 use lab::build::scenario::{self, Subject};
 use lab::commands::{RecordedRun, record_test};
+use lab::kit::own_tests::OwnProgram;
 use lab::kit::{Code, Kit};
 use lab::run::scenario::Runner;
 use lab::run::traces::PackedTrace;
@@ -95,7 +96,11 @@ impl Builds {
         let Some(task) = &self.task else { return Ok(()) };
         let mut attempted = lock(&self.attempted);
         let subject = subject.or(attempted.as_ref().map(|last| last.0)).unwrap_or_default();
-        let sources = sources::read(kit.root(), &[]);
+        let own_test = match task {
+            Task::RunTest(run) => OwnProgram::named(kit, &run.run).map(|program| program.path.into()),
+            Task::BuildRunner => None,
+        };
+        let sources = sources::read(kit.root(), own_test.as_slice());
         if attempted.replace((subject, sources.clone())) == *attempted {
             return Ok(());
         }

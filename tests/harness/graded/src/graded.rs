@@ -78,8 +78,23 @@ impl Graded {
     ///
     /// If `line` is not an encoded test.
     pub fn new(line: &str) -> Graded {
+        Graded::of(Test::from_line(line))
+    }
+
+    /// Creates a student's own test, with the checks of `stage`.
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn own(id: &str, stage: &str) -> Graded {
+        let catalog = catalog();
+        let Some(stage) = catalog.stage(&stage.to_lowercase()) else {
+            panic!("there is no stage {stage:?}; name the stage that you have reached, such as \"2b\"");
+        };
+        Graded::of(Test::own(id)).in_scope(stage.scope)
+    }
+
+    fn of(test: Test) -> Graded {
         Graded {
-            test: Test::from_line(line),
+            test,
             source: harness_raft::code().source_hash.into(),
             scope: None,
             missing: None,
@@ -205,19 +220,23 @@ impl Graded {
 impl Graded {
     /// Runs the test on a service of `servers` servers, which take a snapshot when their logs reach `limit` bytes.
     pub fn with_service(self, servers: usize, limit: Option<usize>, body: KvBody) {
-        self.run(Servers::Always(servers), Style::Cluster, move |context| {
-            KvCluster::run(context, limit, body)
-        });
+        self.run_service(Servers::Always(servers), limit, body);
     }
 
     /// Like [`Graded::with_service`], on 2 to 7 servers, depending on the seed.
     pub fn with_any_service(self, limit: Option<usize>, body: KvBody) {
-        self.run(Servers::BySeed(2), Style::Cluster, move |context| KvCluster::run(context, limit, body));
+        self.run_service(Servers::BySeed(2), limit, body);
     }
 
     /// Like [`Graded::with_any_service`], but some seeds have a single server.
     pub fn with_service_of_any_size(self, limit: Option<usize>, body: KvBody) {
-        self.run(Servers::BySeed(1), Style::Cluster, move |context| KvCluster::run(context, limit, body));
+        self.run_service(Servers::BySeed(1), limit, body);
+    }
+
+    fn run_service(self, servers: Servers, limit: Option<usize>, body: KvBody) {
+        // A student may have named a stage of lab 2, whose checks allow no command but the test's own.
+        let test = if self.test.is_own { self.in_scope(Scope::Service) } else { self };
+        test.run(servers, Style::Cluster, move |context| KvCluster::run(context, limit, body));
     }
 
     /// Runs the test on one real service server, on top of a Raft with `servers - 1` scripted peers. The server takes

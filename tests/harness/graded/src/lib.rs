@@ -27,7 +27,6 @@ pub use harness_raft::{
 };
 #[cfg(feature = "shard")]
 pub use harness_shard as shard;
-pub use labrpc::CachingAllocator;
 pub use raft_types::SavedState;
 
 #[cfg(feature = "kv")]

@@ -25,7 +25,7 @@ pub(super) const PACKAGES: [&str; 2] = ["--package=harness-programs", "--package
 const SHARED_PROGRAM: &str = "graded";
 
 /// The package of the stages in the folder `tests`.
-const ROOT: &str = "harness";
+pub(super) const ROOT: &str = "harness";
 
 /// What messages call the programs.
 const WHAT: &str = "the tests";
@@ -101,7 +101,7 @@ fn test_action(features: &[String]) -> Vec<&str> {
 }
 
 /// Windows lets no linker replace a running program. So there, tests run from copies, and never block another build.
-fn make_runnable(kit: &Kit, build: &mut Build) -> Result<(), Error> {
+pub(super) fn make_runnable(kit: &Kit, build: &mut Build) -> Result<(), Error> {
     if cfg!(windows) {
         for program in build.programs.values_mut() {
             // The file's name differs for each set of features.

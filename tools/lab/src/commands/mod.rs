@@ -12,6 +12,7 @@ mod draw;
 mod experiment;
 mod groups;
 mod hint;
+mod own_tests;
 mod parse;
 mod play;
 mod quiz;
@@ -46,6 +47,7 @@ pub use self::cargo_test::cargo_test;
 pub use self::cluster::ClusterArguments;
 pub use self::draw::{DrawArguments, draw};
 pub use self::groups::{CommandGroup, grouped_commands, with_grouped_help};
+pub use self::own_tests::test_own;
 pub use self::parse::parse_count;
 pub use self::play::{PlayArguments, play, record_test};
 pub use self::quiz::QuizArguments;
@@ -124,9 +126,10 @@ pub fn dispatch(catalog: &Catalog, command: Option<&Command>) -> Result<u8, Erro
     let _busy = if is_lasting { None } else { busy::announce(kit) };
     let build = |kit: &Kit, test: &Test| build::stages(catalog, kit, &[test], Code::STUDENT, None);
     match command {
-        Command::Test(arguments) => {
-            test(catalog, kit, arguments, &catalog.select(&arguments.names)?, Code::STUDENT)
-        }
+        Command::Test(arguments) => match test_own(catalog, kit, arguments, Code::STUDENT)? {
+            Some(exit_code) => Ok(exit_code),
+            None => test(catalog, kit, arguments, &catalog.select(&arguments.names)?, Code::STUDENT),
+        },
         Command::Replay(arguments) => replay(catalog, kit, arguments, build),
         Command::Trace(arguments) => trace(catalog, kit, arguments, build, None),
         Command::View(arguments) => view(catalog, kit, arguments, build, None),

@@ -180,7 +180,7 @@ fn test_arguments(
     build: Option<Build<'_>>,
 ) -> Result<Vec<String>, Error> {
     let catalog = students::catalog()?;
-    let test = find_test(catalog, id)?;
+    let test = &find_test(catalog, id)?;
     let (seed, keep) = match arguments.seed {
         Some(seed) => (seed, arguments.keep.as_ref().map(|lists| lists.concat())),
         None => last_failure(catalog, kit, test)?,
@@ -208,7 +208,7 @@ fn test_arguments(
 /// If the code does not compile, or if the run ends without a trace.
 pub fn record_test(kit: &Kit, run: &RecordedRun, log: &mut String) -> Result<PackedTrace, Error> {
     let catalog = students::catalog()?;
-    let test = find_test(catalog, &run.run)?;
+    let test = &find_test(catalog, &run.run)?;
     let binaries = build::stages(catalog, kit, &[test], Code::STUDENT, Some(log))?;
     Ok(trace_of(&run_for_verdict(test, &binaries, run.seed.unwrap_or(1), run.keep.clone())?)?.0)
 }

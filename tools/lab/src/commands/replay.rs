@@ -31,7 +31,7 @@ pub fn replay(
                  print its run with `cargo lab trace`, or open it with `cargo lab play`"
             )));
         }
-        Some(id) => find_test(catalog, id)?,
+        Some(id) => &find_test(catalog, id)?,
         None => current_failure(&Work::read(catalog, kit, &[Code::STUDENT])?)?,
     };
     let (seed, keep) = match arguments.options.seed {

@@ -9,6 +9,7 @@ use labgrading::{Catalog, RunRequest, SeedRange, Test};
 use labtrace::TraceFile;
 use labtrace::report::SectionKind;
 
+use super::own_tests;
 use super::parse::{parse_seed, parse_time};
 use super::run_kind::RunKind;
 use crate::build::scenario::Subject;
@@ -118,7 +119,7 @@ pub(super) fn recorded(
             return Ok((PackedTrace::of(&trace.write()), trace));
         }
     }
-    let test = find_test(catalog, name)?;
+    let test = &find_test(catalog, name)?;
     if seed.is_none()
         && let Some(kept) = traces::kept(kit, test)?
     {
@@ -148,6 +149,10 @@ pub(super) fn or_students(kit: &Kit, runner: Option<Runner>, subject: Subject) -
 }
 
 fn run_once(test: &Test, binaries: &Binaries, seed: u64, keep: Option<Vec<usize>>) -> Result<TestRun, Error> {
+    if test.is_own {
+        // For a name that matches no test, the program would succeed.
+        crate::run::own_tests::select(binaries, test)?;
+    }
     let order =
         RunRequest { trace: true, keep, ..process::order(SeedRange::only(seed), &binaries.replay_suffix) };
     let _progress = Progress::new(format!("running {} on seed {seed}", test.id));
@@ -180,6 +185,12 @@ pub(super) fn last_failure(
     kit: &Kit,
     test: &Test,
 ) -> Result<(u64, Option<Vec<usize>>), Error> {
+    if test.is_own {
+        let no_failure =
+            || Error::Usage(format!("{0} has no failed run; specify a seed: {0} --seed 1", test.id));
+        let (_, trace) = traces::kept(kit, test)?.ok_or_else(no_failure)?;
+        return Ok((trace.run.seed, kept_faults(&trace.run.options)));
+    }
     let work = Work::read(catalog, kit, &[Code::STUDENT])?;
     let status = work.saved.status(test, |grade| work.version.produced(test.lab(), grade));
     let failure = status.as_ref().and_then(Status::failure);
@@ -198,12 +209,22 @@ fn kept_faults(options: &str) -> Option<Vec<usize>> {
     parse_ranges(numbers).ok()
 }
 
-pub(super) fn find_test<'a>(catalog: &'a Catalog, id: &str) -> Result<&'a Test, Error> {
-    catalog.test(id).ok_or_else(|| match catalog.stage(id) {
-        Some(stage) => {
-            let ids: Vec<&str> = catalog.tests_of(&stage.id).map(|test| test.id.as_str()).collect();
-            Error::Usage(format!("'{}' is a stage; specify one of its tests: {}", stage.id, ids.join(", ")))
-        }
-        None => catalog.unknown(id).into(),
-    })
+/// The test with this ID: one of the catalogue, or one of the student's own.
+pub(super) fn find_test(catalog: &Catalog, id: &str) -> Result<Test, Error> {
+    if let Some(test) = catalog.test(id) {
+        return Ok(test.clone());
+    }
+    if let Some(stage) = catalog.stage(id) {
+        let ids: Vec<&str> = catalog.tests_of(&stage.id).map(|test| test.id.as_str()).collect();
+        return Err(Error::Usage(format!(
+            "'{}' is a stage; specify one of its tests: {}",
+            stage.id,
+            ids.join(", ")
+        )));
+    }
+    match own_tests::find(&Kit::find()?, id) {
+        Some(test) if id.contains("::") => Ok(test),
+        Some(_) => Err(Error::Usage(format!("specify one of the tests that `cargo lab test {id}` lists"))),
+        None => Err(catalog.unknown(id).into()),
+    }
 }

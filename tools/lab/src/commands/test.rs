@@ -32,7 +32,7 @@ const JSON_ORDER: usize = 100;
 /// The tests to grade, and their seeds.
 #[derive(Args, Debug)]
 pub struct TestArguments {
-    /// Stages (2a) or tests (2a::initial_election). Default: all required stages.
+    /// Stages (2a), tests (2a::initial_election), or your own tests (mine, for tests/mine.rs). Default: all required stages.
     #[arg(value_name = "STAGE or ID")]
     pub names: Vec<String>,
     /// Run seeds 1 to N of each test.
@@ -49,6 +49,13 @@ pub struct TestArguments {
     pub(crate) json: bool,
 }
 
+impl TestArguments {
+    /// The seeds that `--seed` or `--seeds` selects.
+    pub(super) fn named_seeds(&self) -> Option<SeedRange> {
+        self.seed.map(SeedRange::only).or(self.seeds.map(|last| SeedRange { first: 1, last }))
+    }
+}
+
 /// Grades `code` with `tests`, prints the grades, and saves them if the code is the student's.
 ///
 /// # Errors
@@ -61,11 +68,7 @@ pub fn test(
     tests: &[&Test],
     code: Code,
 ) -> Result<u8, Error> {
-    let seeds = match (arguments.seed, arguments.seeds) {
-        (Some(seed), _) => Seeds::Named(SeedRange::only(seed)),
-        (None, Some(last)) => Seeds::Named(SeedRange { first: 1, last }),
-        (None, None) => Seeds::WithKept,
-    };
+    let seeds = arguments.named_seeds().map_or(Seeds::WithKept, Seeds::Named);
     let format = match (arguments.json, arguments.all_reports) {
         (true, _) => Format::Json,
         (_, true) => Format::Text(Reports::All),

@@ -8,8 +8,9 @@ use std::time::SystemTime;
 use labgrading::kit_files::CATALOG_FILE;
 use labgrading::{bytes_hash, can_be_module};
 
+use crate::kit::own_tests::OwnProgram;
 use crate::kit::{Kit, checksums};
-use crate::students::{labs, valid};
+use crate::students::labs;
 
 /// The inputs outside any package.
 const SETTINGS: [&str; 5] =
@@ -78,8 +79,8 @@ impl Inputs {
     /// Hashes all that decides a grade, apart from the labs' modules: the tests, the simulator and the manifests.
     pub(crate) fn tests_hash(&self) -> String {
         let sources: Vec<String> = labs().iter().map(|lab| lab.source() + "/").collect();
-        let mut outside: Vec<&str> = OUTSIDE_TESTS.to_vec();
-        outside.extend(self.0.keys().filter_map(|path| own_test(path)));
+        let mut outside = own_tests(self.0.keys());
+        outside.extend(OUTSIDE_TESTS.iter().map(ToString::to_string));
         let mut bytes = Vec::new();
         for (path, input) in &self.0 {
             let is_module = path.ends_with(".rs") && sources.iter().any(|folder| path.starts_with(folder));
@@ -158,12 +159,17 @@ fn file_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }
 
-/// Those of the `others` that a lab or a test names, as in `include_str!("cases.txt")`. The kit's own libraries include
-/// only their documentation.
+/// The starts of the paths of the student's own test programs.
+fn own_tests<'a>(paths: impl Iterator<Item = &'a String>) -> Vec<String> {
+    paths.filter_map(|path| OwnProgram::at(path)).map(|program| program.path).collect()
+}
+
+/// Those of the `others` that a lab or a graded test names, as in `include_str!("cases.txt")`. The kit's own libraries
+/// include only their documentation.
 fn included(root: &Path, code: &[String], mut others: Vec<String>) -> Vec<String> {
-    let can_include = |path: &String| {
-        !["labrpc/", "tests/harness/", "tools/"].iter().any(|library| path.starts_with(library))
-    };
+    let mut skipped = own_tests(code.iter());
+    skipped.extend(["labrpc/", "tests/harness/", "tools/"].map(String::from));
+    let can_include = |path: &String| !skipped.iter().any(|start| path.starts_with(start));
     others.retain(|path| can_include(path) && !path.ends_with(".md") && !path.ends_with("/clippy.toml"));
     if others.is_empty() {
         return others;
@@ -174,16 +180,6 @@ fn included(root: &Path, code: &[String], mut others: Vec<String>) -> Vec<String
     }
     others.retain(|path| text.contains(&format!("{}\"", file_name(path))));
     others
-}
-
-/// If `path` starts a test program that is no stage's, such as `tests/mine.rs`, the start of that program's paths.
-fn own_test(path: &str) -> Option<&str> {
-    let inside = path.strip_prefix("tests/")?;
-    let name = inside.strip_suffix("/main.rs").or(inside.strip_suffix(".rs"))?;
-    if name.contains('/') || valid().stages.iter().any(|stage| stage.binary == name) {
-        return None;
-    }
-    Some(if inside.contains('/') { path.trim_end_matches("main.rs") } else { path })
 }
 
 #[cfg(test)]
@@ -227,5 +223,8 @@ mod tests {
             assert_eq!(before != after, is_input, "{path}");
             assert_eq!(before.tests_hash() != after.tests_hash(), is_of_tests, "{path}");
         }
+        let before = Inputs::read(&kit).tests_hash();
+        disk::write(&kit.root().join("tests/mine.rs"), r#"include_str!("output.txt") {"#).unwrap();
+        assert_eq!(Inputs::read(&kit).tests_hash(), before);
     }
 }

@@ -11,6 +11,7 @@ pub mod executables;
 pub(crate) mod hints;
 pub mod identity;
 pub(crate) mod inputs;
+pub mod own_tests;
 mod plan;
 pub mod prerequisites;
 pub mod pristine;

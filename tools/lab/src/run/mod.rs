@@ -11,6 +11,7 @@ pub mod grade;
 pub(crate) mod installed;
 pub mod next_step;
 pub(crate) mod notes;
+pub(crate) mod own_tests;
 pub(crate) mod process;
 mod process_output;
 pub mod runner;

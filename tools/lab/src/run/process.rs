@@ -19,6 +19,7 @@ use labtrace::TraceFile;
 use labtrace::report::{Report, SectionKind};
 
 use super::binaries::Binaries;
+use super::own_tests;
 use super::process_output::{ProcessOutput, listen};
 use crate::error::Error;
 use crate::kit::sources;
@@ -214,8 +215,13 @@ fn run_once(
     if interrupt::requested() {
         return Err(Error::Interrupted("interrupted; no result was saved".into()));
     }
-    run.has_died = verdict.is_none();
+    // A student's test need not start a simulation, and may go on after one.
+    let is_plain = test.is_own
+        && Shortage::of_status(status).is_none()
+        && verdict.as_ref().map_or(!has_started, |(outcome, _)| *outcome == Outcome::Passed);
+    run.has_died = verdict.is_none() && !is_plain;
     run.outcome = match verdict {
+        _ if is_plain => own_tests::outcome(test, status, &errors),
         None if !has_started => return Err(did_not_start(test, status, &errors)),
         None => {
             // A submission can choose its exit status, so the grader runs a control instead.

@@ -29,7 +29,7 @@ pub(crate) use self::grades::{
 pub use self::json::tests_json;
 pub(crate) use self::json::{unbuilt as json_of_unbuilt, whole as json};
 pub(crate) use self::paths::paths;
-pub(crate) use self::runs::replay;
+pub(crate) use self::runs::{own_test, replay};
 pub(crate) use self::stages::status;
 pub(crate) use self::trace::{Filter, trace};
 pub(crate) use self::watch::{LongRun, WatchBody, WatchScreen, watch_warnings, watched};

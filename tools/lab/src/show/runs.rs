@@ -1,14 +1,31 @@
-//! A replayed seed: its output, the end of its trace, and its verdict.
+//! Runs without a grade: a replayed seed, and a student's own test.
 
 use std::fmt::Write as _;
 
 use super::{trace, warnings};
 use crate::error::Error;
+use crate::run::grade::Grade;
 use crate::run::process::{SeedRun, TestRun};
-use crate::terminal::{GOOD, painted, rendered};
+use crate::terminal::{BAD, GOOD, fitted, painted, rendered};
 
 /// The number of trailing trace events that a replay shows.
 const EVENTS_SHOWN: usize = 30;
+
+/// Formats the result of a student's own test, with its warnings.
+pub(crate) fn own_test(grade: &Grade, width: usize) -> String {
+    let id = &grade.test.id;
+    let mut text = match (grade.failure(), grade.last_seeds()) {
+        (Some(_), _) => format!("{}  {id}\n", painted(BAD, "FAIL")),
+        (None, Some(seeds)) if !grade.run.seeds.is_empty() => {
+            format!("{}    {id}  {seeds}\n", painted(GOOD, "ok"))
+        }
+        (None, _) => format!("{}    {id}\n", painted(GOOD, "ok")),
+    };
+    for warning in grade.warnings() {
+        text += &fitted(&format!("      warning, on seed {}: {}", warning.seed, warning.seen), width);
+    }
+    text
+}
 
 /// Formats a replayed seed for a terminal of this width.
 ///

@@ -314,6 +314,7 @@ impl TestEntry {
             is_checkpoint,
             task: self.task,
             owning_task: self.belongs_to.or(self.task),
+            is_own: false,
             faults: self.faults.unwrap_or(usual_faults),
             precautions: precautions.unwrap_or_else(|| released::precautions(stage, name)),
         };

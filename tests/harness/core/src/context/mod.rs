@@ -54,6 +54,7 @@ pub(crate) struct Outputs {
     pub(crate) is_in_races: Arc<AtomicBool>,
     /// See `RunSpec`.
     pub(crate) skips_preemptions: bool,
+    pub(crate) is_own_test: bool,
     pub(crate) service_decoder: SharedServiceDecoder,
     /// What a diagnostic rerun adds to its trace.
     pub(crate) inspection: Arc<Inspection>,
@@ -78,6 +79,7 @@ impl Outputs {
             setups: Arc::default(),
             is_in_races: Arc::default(),
             skips_preemptions: false,
+            is_own_test: false,
             service_decoder: Arc::default(),
             inspection: Arc::default(),
         }
@@ -131,6 +133,12 @@ impl Context {
     #[inline]
     pub fn nodes(&self) -> Nodes {
         self.nodes
+    }
+
+    /// True in a test that a student has written.
+    #[doc(hidden)]
+    pub fn is_own_test(&self) -> bool {
+        self.outputs.is_own_test
     }
 
     /// How much of Raft a test at this stage may check.

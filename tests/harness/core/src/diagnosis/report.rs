@@ -25,6 +25,10 @@ const WARNINGS_MAX: usize = 2;
 /// The number of lines of a list in the observed behaviour, such as one of blocked threads.
 const LISTED_MAX: usize = 8;
 
+/// What a panic of the harness means in a student's own test.
+const INVALID_CALL: &str = "Your test may have given the harness an invalid argument, such as a server that does not \
+    exist. Otherwise, this is a bug in the kit.";
+
 /// The parts of a run that a report shows besides the violation.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct RunDetails<'a> {
@@ -146,7 +150,9 @@ pub(crate) fn findings(test: &Test, seed: u64, violation: &Violation, details: R
     let anomalies = details.analysis.filter(|_| is_judged).map_or(&[][..], |analysis| &analysis.anomalies);
     let (seen, context) = split_context(violation);
     let mut observed = observed(seen, violation.details.is_laid_out, anomalies);
-    observed.extend((class == Class::KitFault).then(|| sentence(kit_panics::NOT_YOUR_BUG)));
+    if class == Class::KitFault {
+        observed.push(sentence(if test.is_own { INVALID_CALL } else { kit_panics::NOT_YOUR_BUG }));
+    }
     observed.extend((is_judged && details.is_in_races).then(|| sentence(race_phase(test))));
     let mut report = Report {
         heading: Some(Heading { test: test.id.clone(), seed, at: violation.at, class: class.to_string() }),

@@ -223,6 +223,7 @@ pub(crate) fn simulate(
         warnings: Warnings::new(run.test.precautions, enforced),
         inspection: inspection.into(),
         skips_preemptions: run.skips_preemptions,
+        is_own_test: run.test.is_own,
         ..Outputs::new(trace, selection)
     };
     *RECORDED.lock() = (config.record != Recording::Off).then(|| outputs.trace.clone());

@@ -39,7 +39,7 @@ const VERDICT_ONLY: &str = "LAB_VERDICT_ONLY";
 /// Set by commands that show few reports, and run a test again if they need its report in full.
 const QUICK_REPORTS: &str = "LAB_QUICK_REPORTS";
 
-/// The seeds of a test that is run directly.
+/// The seeds of a graded test that is run directly.
 const DEFAULT_SEEDS: SeedRange = SeedRange { first: 1, last: 3 };
 
 /// A compiled test, ready to run.
@@ -74,13 +74,18 @@ impl Entry {
         kit_panics::install_hook();
         let run = RunSpec::new(&self.test, &self.scenario);
         if let Some(request) = &*REQUEST {
+            // A student's test may start several clusters. As in any Rust test, its first failure counts.
+            if HAS_FAILED.load(Ordering::Relaxed) {
+                return;
+            }
             (self.confine)();
             self.prepare();
             return answer(run, request, &self.source);
         }
         self.prepare();
         let chosen = SeedRange::from_environment().unwrap_or_else(|why| fail_quietly(&format!("{why}\n")));
-        let seeds = chosen.unwrap_or(DEFAULT_SEEDS);
+        let seeds =
+            chosen.unwrap_or(if self.test.is_own { self.test.default_seeds() } else { DEFAULT_SEEDS });
         // Other tests share this process, so no `Debug` code may run in it.
         let diagnoser =
             Diagnoser { run, replay_suffix: self.replay_suffix, traces: Traces::None, before_watching: None };
@@ -162,12 +167,8 @@ fn end_with_report(fatal: &Fatal) {
     let Some(request) = &*REQUEST else {
         // `cargo test` runs several tests concurrently.
         let catalog = Catalog::load().expect("the build script has read it");
-        let text = match catalog.test(&fatal.label) {
-            Some(test) => {
-                report(test, seed, &violation, RunDetails::default(), entry.replay_suffix).to_string()
-            }
-            None => violation.seen,
-        };
+        let test = catalog.test(&fatal.label).cloned().unwrap_or_else(|| Test::own(&fatal.label));
+        let text = report(&test, seed, &violation, RunDetails::default(), entry.replay_suffix).to_string();
         // libtest would capture `eprint!` until the test returns, which it never does.
         let _ = io::stderr().write_all(text.as_bytes());
         return;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use labgrading::{Faults, Precautions, Scope, Test};
+use labgrading::{Scope, Test};
 use labrpc::{Config, Fatal};
 use labtrace::{TraceFile, Verdict};
 
@@ -45,17 +45,11 @@ impl Standalone {
         body: impl Fn(&Context) + Send + Sync + 'static,
     ) -> Standalone {
         let test = Test {
-            id: config.label.clone(),
-            title: String::new(),
-            points: 0,
             seeds: 1,
             time_limit_s: config.time_limit.as_secs(),
             step_limit: config.step_limit,
-            is_checkpoint: false,
-            task: None,
-            owning_task: None,
-            faults: Faults::Injected,
-            precautions: Precautions::Enforce,
+            is_own: false,
+            ..Test::own(&config.label)
         };
         let (servers, body) = (Servers::Always(servers), Arc::new(body));
         let scenario = Scenario { servers, style: Style::Cluster, scope, decoder, missing: None, body };

@@ -32,6 +32,7 @@ pub struct Everywhere {
 impl Cluster {
     /// Submits `command` to a server. Returns `None` if the server is down or reports that it is not the leader.
     pub fn start(&mut self, server: ServerId, command: &Command) -> Option<EntryId> {
+        self.require_server(server);
         let of = self.incarnation(server);
         let asked = self.monitor.offered(server, command);
         let started = self.members[server].server.start_command(self.world(), command.clone());
@@ -123,6 +124,7 @@ impl Cluster {
 
     /// Makes every service take a snapshot after every `commands` commands; 0 disables snapshots.
     pub fn snapshot_every(&self, commands: usize) {
+        self.require_stage(Scope::Snapshots, "2d", "takes snapshots");
         self.services.snapshot_every(commands, None);
     }
 
@@ -150,7 +152,7 @@ impl Cluster {
     ///
     /// That leader must be able to reach a majority, and at least `servers` servers, itself included. Otherwise a correct
     /// Raft fails. A leader on the minority side of a [partition](Cluster::partition) still counts as connected, so
-    /// [disconnect](Cluster::disconnect) it instead.
+    /// [disconnect](Cluster::disconnect) it instead. In a test of your own, this method avoids such a leader by itself.
     pub fn one(&mut self, servers: usize) -> Index {
         self.one_of_size(servers, 0)
     }
@@ -169,7 +171,7 @@ impl Cluster {
         let (deadline, mut attempts) = (self.deadline(AGREED_AT_LAST), 0);
         loop {
             let (command, snapshots) = (make(self), self.services.snapshotted());
-            if let Some((leader, started)) = self.start_with_a_leader(&command) {
+            if let Some((leader, started)) = self.start_with_a_leader(&command, servers) {
                 attempts += 1;
                 if self.wait_applied(leader, started, &command, servers) == Waited::Applied {
                     let servers = self.required(servers);
@@ -256,8 +258,8 @@ impl Cluster {
     }
 
     /// Submits `command` to the leader with the highest term.
-    fn start_with_a_leader(&mut self, command: &Command) -> Option<(ServerId, EntryId)> {
-        let leader = self.latest_leader_of(&self.connected())?;
+    fn start_with_a_leader(&mut self, command: &Command, servers: usize) -> Option<(ServerId, EntryId)> {
+        let leader = self.latest_leader_of(&self.possible_leaders(servers))?;
         Some((leader, self.start(leader, command)?))
     }
 

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use harness_core::{SystemUnderTest, sent_opaque};
+use harness_core::{Scope, SystemUnderTest, sent_opaque};
 use labrpc::{HeldMessage, InFlight, Kinds, Leg, LinkRule, LinkRuleId, Moment, Stalls};
 use raft_types::ServerId;
 
@@ -13,11 +13,13 @@ use super::Cluster;
 impl Cluster {
     /// Isolates a server from all others, in both directions.
     pub fn disconnect(&mut self, server: ServerId) {
+        self.require_server(server);
         self.control.disconnect(server);
     }
 
     /// Reconnects a server to all others that are not isolated.
     pub fn connect(&mut self, server: ServerId) {
+        self.require_server(server);
         self.control.connect(server);
     }
 
@@ -94,16 +96,19 @@ impl Cluster {
 impl Cluster {
     /// Crashes a server. It loses everything that it has not saved, and its messages in transit are lost.
     pub fn crash1(&mut self, server: ServerId) {
-        self.crash_server(server, InFlight::Lost);
+        self.crash_with(server, InFlight::Lost);
     }
 
     /// Crashes a server. `in_flight` determines whether its messages in transit still arrive.
     pub fn crash_with(&mut self, server: ServerId, in_flight: InFlight) {
+        self.require_server(server);
+        self.require_stage(Scope::Disk, "2c", "crashes a server");
         self.crash_server(server, in_flight);
     }
 
     /// Starts a server from its persisted state, if it is down.
     pub fn start1(&mut self, server: ServerId) {
+        self.require_server(server);
         self.start_server(server);
     }
 
@@ -125,11 +130,13 @@ impl Cluster {
 
     /// Suspends a server's threads until [`Cluster::resume`].
     pub fn pause(&mut self, server: ServerId) {
+        self.require_server(server);
         self.control.pause(server);
     }
 
     /// Resumes a paused server.
     pub fn resume(&mut self, server: ServerId) {
+        self.require_server(server);
         self.control.resume(server);
     }
 

@@ -25,6 +25,8 @@ impl Cluster {
     ///
     /// The connected servers must be a majority, and able to reach each other.
     pub fn check_one_leader(&mut self) -> ServerId {
+        // This stops a student's test that has left no majority.
+        self.possible_leaders(0);
         let leader = self.wait_for_leader();
         self.context().note_checked(format_args!("S{leader} is leader"));
         leader
