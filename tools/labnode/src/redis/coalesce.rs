@@ -8,13 +8,11 @@ use std::collections::HashMap;
 use std::mem;
 use std::sync::mpsc::{self, Sender};
 
-use labkv::{Client, KvClient};
 use parking_lot::Mutex;
 
 use super::read_modify_write::Rule;
 use super::reply::Reply;
-use crate::service::clients::Clients;
-use crate::service::optional_ops::Unimplemented;
+use crate::service::clients::{PooledClient, Refusal};
 
 /// The pending changes, by key. A key is present while a change to its value is in progress.
 #[derive(Default)]
@@ -27,20 +25,14 @@ struct Waiting {
 
 /// The reason a waiting thread is woken.
 enum Wakeup {
-    Done(Result<Reply, Unimplemented>),
+    Done(Result<Reply, Refusal>),
     /// This thread must execute all pending changes.
     YourTurn,
 }
 
 impl Coalescer {
     /// Changes a value, without a timeout.
-    pub(super) fn change(
-        &self,
-        clients: &Clients,
-        client: &Client,
-        key: &str,
-        rule: &Rule,
-    ) -> Result<Reply, Unimplemented> {
+    pub(super) fn change(&self, client: &PooledClient<'_>, key: &str, rule: &Rule) -> Result<Reply, Refusal> {
         let (told, heard) = mpsc::channel();
         let mut is_my_turn = {
             let mut waiting = self.0.lock();
@@ -50,7 +42,7 @@ impl Coalescer {
         };
         loop {
             if is_my_turn {
-                self.change_all(clients, client, key);
+                self.change_all(client, key);
             }
             match heard.recv().expect("every waiter is woken") {
                 Wakeup::Done(reply) => return reply,
@@ -60,12 +52,12 @@ impl Coalescer {
     }
 
     /// Executes the pending changes, then hands over to the first waiter that arrived in the meantime.
-    fn change_all(&self, clients: &Clients, client: &Client, key: &str) {
+    fn change_all(&self, client: &PooledClient<'_>, key: &str) {
         // Changes that arrive later must not use the value read here, because the read may precede their invocation.
         let all = self.0.lock().get_mut(key).map(mem::take).unwrap_or_default();
-        let replies = match swap(clients, client, key, &all) {
+        let replies = match swap(client, key, &all) {
             Ok(replies) => replies.into_iter().map(Ok).collect(),
-            Err(missing) => vec![Err(missing); all.len()],
+            Err(refusal) => vec![Err(refusal); all.len()],
         };
         for (change, reply) in all.iter().zip(replies) {
             // The receiver is either waiting or is this thread.
@@ -80,8 +72,8 @@ impl Coalescer {
 }
 
 /// Applies changes in order as a single swap, and returns their replies.
-fn swap(clients: &Clients, client: &Client, key: &str, all: &[Waiting]) -> Result<Vec<Reply>, Unimplemented> {
-    let mut old = client.get(key);
+fn swap(client: &PooledClient<'_>, key: &str, all: &[Waiting]) -> Result<Vec<Reply>, Refusal> {
+    let mut old = client.get(key)?;
     loop {
         let mut new: Option<String> = None;
         let mut replies = Vec::new();
@@ -91,7 +83,7 @@ fn swap(clients: &Clients, client: &Client, key: &str, all: &[Waiting]) -> Resul
             replies.push(reply);
         }
         let Some(new) = new else { return Ok(replies) };
-        let found = clients.swap(client, key, &old, &new)?;
+        let found = client.swap(key, &old, &new)?;
         if found == old {
             return Ok(replies);
         }

@@ -14,8 +14,6 @@
 
 use std::sync::Arc;
 
-use labkv::KvClient;
-
 use super::coalesce::Coalescer;
 use super::info;
 use super::read_modify_write::Change;
@@ -118,25 +116,25 @@ impl Operation {
 
     /// Executes the operation, without a timeout.
     pub(super) fn execute(&self, node: &Node, coalescer: &Coalescer) -> Reply {
-        let (clients, key) = (&node.clients, &*self.key);
-        let done = clients.execute(|client| {
+        let key = &*self.key;
+        let done = node.clients.execute(|client| {
             if self.grows()
                 && let Err(full) = node.check_room(self.bytes)
             {
                 return Ok(Reply::error(full));
             }
             Ok(match &self.action {
-                Action::Get(reply) => reply(client.get(key)),
+                Action::Get(reply) => reply(client.get(key)?),
                 Action::Put(value) => {
-                    client.put(key, value);
+                    client.put(key, value)?;
                     Reply::OK
                 }
                 Action::Append(value) => {
-                    client.append(key, value);
+                    client.append(key, value)?;
                     Reply::OK
                 }
-                Action::Swap { expected, new } => text_or_nothing(clients.swap(client, key, expected, new)?),
-                Action::Change(change) => coalescer.change(clients, client, key, &change.rule)?,
+                Action::Swap { expected, new } => text_or_nothing(client.swap(key, expected, new)?),
+                Action::Change(change) => coalescer.change(client, key, &change.rule)?,
             })
         });
         match done {

@@ -7,18 +7,24 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
 
 use labkv::{Client, KvClient};
 use parking_lot::Mutex;
 
+use super::admission::{Admission, Permit};
 use super::directory::Directory;
 use super::optional_ops::{Swaps, Unimplemented};
 use crate::os::open_files::Budget;
+
+/// How long an operation may wait for admission. Its refusal must precede the timeout in `redis/parking.rs`.
+const ADMISSION_TIME: Duration = Duration::from_secs(3);
 
 /// A server's client pool.
 pub(crate) struct Clients {
     directory: Arc<Directory>,
     swaps: Swaps,
+    admission: Admission,
     /// The idle clients, each with the version of the directory that it was created for.
     idle: Mutex<Vec<(u64, Client)>>,
     /// The number of clients with an operation in progress.
@@ -27,7 +33,8 @@ pub(crate) struct Clients {
     finished: AtomicU64,
 }
 
-/// Why an operation has no outcome.
+/// Why an operation has had no effect.
+#[derive(Clone)]
 pub(crate) enum Refusal {
     /// Too many operations are pending, so this one was not started.
     TooMany,
@@ -39,7 +46,7 @@ impl Clients {
     pub(crate) fn new(directory: Arc<Directory>) -> Arc<Clients> {
         let (idle, working, finished) = Default::default();
         let swaps = Swaps::new(directory.client_peers());
-        Arc::new(Clients { directory, swaps, idle, working, finished })
+        Arc::new(Clients { directory, swaps, admission: Admission::default(), idle, working, finished })
     }
 
     /// The limits for the current number of servers.
@@ -60,7 +67,7 @@ impl Clients {
     /// Executes an operation on a pooled client, without a timeout.
     pub(crate) fn execute<T>(
         &self,
-        operation: impl FnOnce(&Client) -> Result<T, Unimplemented>,
+        operation: impl FnOnce(&PooledClient<'_>) -> Result<T, Refusal>,
     ) -> Result<T, Refusal> {
         if self.working.fetch_add(1, Ordering::Relaxed) >= self.budget().operations {
             self.working.fetch_sub(1, Ordering::Relaxed);
@@ -70,24 +77,48 @@ impl Clients {
         let version = self.directory.version();
         let idle = self.idle.lock().pop().filter(|(created_for, _)| *created_for == version);
         let client = idle.map_or_else(|| Client::make(self.directory.client_peers()), |(_, client)| client);
-        let done = operation(&client);
+        let done = operation(&PooledClient { pool: self, client: &client });
         // Reaching unimplemented code aborts the client mid-operation, so it cannot be reused.
-        if done.is_ok() {
+        if !matches!(done, Err(Refusal::Unimplemented(_))) {
             self.idle.lock().push((version, client));
         }
         self.working.fetch_sub(1, Ordering::Relaxed);
         self.finished.fetch_add(1, Ordering::Relaxed);
-        done.map_err(Refusal::Unimplemented)
+        done
+    }
+}
+
+/// One of the student's clients, whose operations first wait for admission.
+pub(crate) struct PooledClient<'a> {
+    pool: &'a Clients,
+    client: &'a Client,
+}
+
+impl PooledClient<'_> {
+    pub(crate) fn get(&self, key: &str) -> Result<String, Refusal> {
+        let _permit = self.admit(key.len())?;
+        Ok(self.client.get(key))
     }
 
-    /// Performs a compare-and-swap with `client`, and returns the previous value.
-    pub(crate) fn swap(
-        &self,
-        client: &Client,
-        key: &str,
-        expected: &str,
-        new: &str,
-    ) -> Result<String, Unimplemented> {
-        self.swaps.swap(client, key, expected, new)
+    pub(crate) fn put(&self, key: &str, value: &str) -> Result<(), Refusal> {
+        let _permit = self.admit(key.len() + value.len())?;
+        self.client.put(key, value);
+        Ok(())
+    }
+
+    pub(crate) fn append(&self, key: &str, value: &str) -> Result<(), Refusal> {
+        let _permit = self.admit(key.len() + value.len())?;
+        self.client.append(key, value);
+        Ok(())
+    }
+
+    /// Performs a compare-and-swap, and returns the previous value.
+    pub(crate) fn swap(&self, key: &str, expected: &str, new: &str) -> Result<String, Refusal> {
+        let _permit = self.admit(key.len() + expected.len() + new.len())?;
+        self.pool.swaps.swap(self.client, key, expected, new).map_err(Refusal::Unimplemented)
+    }
+
+    fn admit(&self, bytes: usize) -> Result<Permit<'_>, Refusal> {
+        self.pool.admission.admit(bytes, Instant::now() + ADMISSION_TIME).ok_or(Refusal::TooMany)
     }
 }

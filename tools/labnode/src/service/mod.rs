@@ -1,5 +1,6 @@
 //! The layer around the student's service and client: pooling, routing, optional operations and the size limit.
 
+mod admission;
 pub(crate) mod clients;
 pub(crate) mod directory;
 pub(crate) mod no_op;

@@ -311,3 +311,21 @@ fn the_connection_limit_follows_the_membership() {
         assert!(refusal.starts_with(&format!("{FULL} {most};")), "{refusal}");
     }
 }
+
+#[test]
+fn writes_beyond_the_admission_limit_are_refused_without_effect() {
+    let cluster = Cluster::start(&[]);
+    take_the_majority(&cluster);
+    let mut clients: Vec<_> = (0..20).map(|_| cluster.connect(0)).collect();
+    for (key, client) in clients.iter_mut().enumerate() {
+        client.send(request(&["SET", &key.to_string(), &"x".repeat(60_000)]).as_bytes());
+    }
+    let replies: Vec<String> = clients.iter_mut().map(|client| client.reply()).collect();
+    assert_eq!(replies.iter().filter(|reply| *reply == UNKNOWN).count(), 2, "{replies:?}");
+    cluster.obeyed(&["heal"]);
+    wait_until("the cluster serves again", || cluster.connect(0).ask("SET a one") == "+OK");
+    for (key, reply) in replies.iter().enumerate().filter(|(_, reply)| *reply != UNKNOWN) {
+        assert!(reply.ends_with("this one was not started"), "{reply}");
+        assert_eq!(cluster.connect(1).ask(&format!("EXISTS {key}")), ":0");
+    }
+}
