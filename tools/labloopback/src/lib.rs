@@ -94,6 +94,12 @@ mod tests {
         drop(closing);
         assert_eq!(socket_owner::owner_of_peer(&stream).unwrap(), None);
 
+        // Some machines have no IPv6.
+        if let Ok(listener) = TcpListener::bind("[::1]:0") {
+            let _open = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+            assert_eq!(socket_owner::owner_of_peer(&listener.accept().unwrap().0).unwrap(), Some(own));
+        }
+
         let client = if own == ROOT { NOBODY } else { own };
         let script = format!("cat </dev/tcp/127.0.0.1/{}", listener.local_addr().unwrap().port());
         for (user, reply) in [(client, ""), (client - 1, "-DENIED")] {

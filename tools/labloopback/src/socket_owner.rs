@@ -12,11 +12,12 @@ use std::net::TcpStream;
 /// If the kernel does not answer, or knows no such socket.
 pub(crate) fn owner_of_peer(stream: &TcpStream) -> io::Result<Option<u32>> {
     use std::io::Read;
-    use std::net::SocketAddr;
+    use std::net::IpAddr;
 
     use socket2::{Socket, Type};
 
     const AF_INET: u8 = 2;
+    const AF_INET6: u8 = 10;
     const AF_NETLINK: i32 = 16;
     const NETLINK_SOCK_DIAG: i32 = 4;
     const SOCK_DIAG_BY_FAMILY: u16 = 20;
@@ -26,23 +27,24 @@ pub(crate) fn owner_of_peer(stream: &TcpStream) -> io::Result<Option<u32>> {
     const HEADER_BYTES: usize = 16;
     const REQUEST_BYTES: u32 = 72;
 
-    let (SocketAddr::V4(theirs), SocketAddr::V4(ours)) = (stream.peer_addr()?, stream.local_addr()?) else {
-        return Err(io::ErrorKind::Unsupported.into());
-    };
+    let theirs = stream.peer_addr()?;
+    let ours = stream.local_addr()?;
     // `nlmsghdr`, without a sequence number or a sender.
     let mut request = Vec::from(REQUEST_BYTES.to_ne_bytes());
     request.extend(SOCK_DIAG_BY_FAMILY.to_ne_bytes());
     request.extend(NLM_F_REQUEST.to_ne_bytes());
     request.extend([0; 8]);
     // `inet_diag_req_v2`, for a socket in any state.
-    request.extend([AF_INET, IPPROTO_TCP, 0, 0]);
+    request.extend([if ours.is_ipv4() { AF_INET } else { AF_INET6 }, IPPROTO_TCP, 0, 0]);
     request.extend(u32::MAX.to_ne_bytes());
     // `inet_diag_sockid`, on any interface and without a cookie.
     request.extend(theirs.port().to_be_bytes());
     request.extend(ours.port().to_be_bytes());
     for address in [theirs, ours] {
-        request.extend(address.ip().octets());
-        request.extend([0; 12]);
+        match address.ip() {
+            IpAddr::V4(ip) => request.extend(ip.octets().into_iter().chain([0; 12])),
+            IpAddr::V6(ip) => request.extend(ip.octets()),
+        }
     }
     request.extend([0; 4]);
     request.extend([u8::MAX; 8]);

@@ -22,6 +22,7 @@ struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Run one server. `cargo lab cluster` starts several.
+    #[command(bin_name = "labnode node")]
     Node(NodeArguments),
     /// Start a local cluster, or control a running one.
     Cluster(ClusterArguments),

@@ -20,9 +20,8 @@ pub(crate) const KIT_FAILED: u8 = 3;
 /// There is no verdict.
 pub(crate) const UNDECIDED: u8 = 4;
 
-/// The reason a command could not be completed.
-#[derive(Debug)]
-pub(crate) struct Error {
+/// Why a server or a command cannot go on. Its text says what to do.
+pub struct Error {
     /// The exit code.
     pub(crate) code: u8,
     /// What went wrong, and what to do.
@@ -56,6 +55,15 @@ impl Display for Error {
         f.write_str(&self.text)
     }
 }
+
+/// A `main` that returns an error prints it in this form.
+impl fmt::Debug for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl std::error::Error for Error {}
 
 impl From<laboutput::Error> for Error {
     fn from(error: laboutput::Error) -> Error {

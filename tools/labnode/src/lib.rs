@@ -5,8 +5,10 @@
 //! real outside a simulation. It reaches other servers through `Peer` and its disk through `Persister`. This package
 //! provides real implementations of both, along with everything else a server needs.
 //!
-//! To read the code, start with `node/`, which assembles one server, and `serve.rs`, which runs it. `disk/` stores
-//! its data, `rpc/` connects it to the other servers, and `redis/` serves its clients. `cluster/` starts the servers,
+//! To run a service of your own on them, start at [`Cluster`]. The chapter "Using your Raft" has an example.
+//!
+//! To read the code, start with `node/`, which assembles one server, and `serve.rs`, which runs it. `server.rs` opens its
+//! network and its disk. `disk/` stores its data, `rpc/` connects it to the other servers, and `redis/` serves its clients. `cluster/` starts the servers,
 //! and `torture/` injects faults into them under load.
 //!
 //! For example, `redis/` parses a SET, and the student's `Client` executes it on the same thread. Its call reaches the leader
@@ -22,6 +24,7 @@
 mod args;
 mod cluster;
 mod console;
+#[doc(hidden)]
 pub mod disk;
 mod error;
 mod membership;
@@ -30,12 +33,17 @@ mod os;
 mod redis;
 mod rpc;
 mod serve;
+mod server;
 mod service;
 mod torture;
 
 use std::process::ExitCode;
 
+pub use self::error::Error;
+pub use self::server::{Cluster, Server};
+
 /// Runs the command given on the command line, and returns the exit code.
+#[doc(hidden)]
 pub fn run() -> ExitCode {
     os::open_files::raise_limit();
     match args::run() {

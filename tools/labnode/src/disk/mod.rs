@@ -24,8 +24,9 @@ mod store_file;
 mod synced_file;
 mod witness;
 
-use std::fs::{self, DirEntry, File};
+use std::fs::{self, DirEntry, File, Permissions};
 use std::io::{self, ErrorKind};
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::panic;
 use std::path::Path;
 use std::sync::Arc;
@@ -121,6 +122,10 @@ pub(crate) fn open(
     let history = history.map_err(|error| unusable(&path, &error))?;
     let servers = owner.servers.max(IDS);
     let witness = Arc::new(Witness::open(&evidence.file, &path, owner.server, servers, history)?);
+    // The folder may be open to others, and a restored file may be too. Some file systems have no permissions.
+    for file in [&path, &folder.join(OWNER), &evidence.file] {
+        _ = fs::set_permissions(file, Permissions::from_mode(0o600));
+    }
     let store = IncrementalStore::new(store, content.header.clone(), LARGE_BYTES);
     let batch = Batch::start(OnDisk { store, witness: witness.clone(), file }, content.records.len());
     let durable = Durable { batch: returns_early.then(|| batch.clone()), witness: Some(witness) };
@@ -175,7 +180,8 @@ fn inspect(folder: &Path, owner: &Owner, evidence: &Evidence) -> Result<(Store<S
 fn claim(path: &Path, may_create: bool) -> Result<SyncedFile, Error> {
     let end = Instant::now() + RELEASE_TIME;
     loop {
-        let file = File::options().read(true).write(true).create(may_create).truncate(false).open(path);
+        let file =
+            File::options().read(true).write(true).create(may_create).truncate(false).mode(0o600).open(path);
         let file = file.map_err(|error| Error::file("open", path, &error))?;
         match SyncedFile::lock(file) {
             Err(StoreError::InUse) if Instant::now() < end => thread::sleep(LOOK_INTERVAL),

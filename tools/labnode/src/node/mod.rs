@@ -19,14 +19,13 @@ use labkv::{ApplyMsg, KvServer, KvService, Persister, Raft, RaftServer};
 use labraft::{Configuration, Index, RaftHandlers, Term};
 use labrpc::channel::{self, Receiver, Sender};
 use labrpc::{Handlers, Transport};
-use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use self::reconfigure::{Reconfigurer, Worker};
-use crate::disk::{Durable, Snapshots};
 use crate::error::Error;
 use crate::membership::{IDS, Stage, StepRequest, Voters};
 use crate::rpc::{Loopback, Network, Remote, Secret, limit_idle_connections};
+use crate::server::Server;
 use crate::service::clients::Clients;
 use crate::service::directory::Directory;
 use crate::service::no_op::NoOps;
@@ -54,9 +53,12 @@ pub(crate) struct NodeArguments {
     /// The name of the cluster. Servers of other clusters are rejected.
     #[arg(long, value_name = "NAME", default_value = "raftlab")]
     pub(crate) cluster: String,
-    /// A file with a shared secret of 64 hexadecimal digits. Without it, servers accept only local connections.
+    /// A private file with a shared secret of 64 hexadecimal digits. Without it, all servers must be yours, and on this machine.
     #[arg(long, value_name = "FILE")]
     pub(crate) secret: Option<PathBuf>,
+    /// Let all users of this machine read and write as clients.
+    #[arg(long)]
+    pub(crate) allow_other_users: bool,
     /// Sync each write before it returns. By default, writes are synced in batches, and messages that depend on them
     /// wait until they are durable.
     #[arg(long)]
@@ -106,15 +108,13 @@ impl NodeArguments {
         ids.into_iter().zip(self.peers.iter().copied()).collect()
     }
 
-    /// The server's network. Outgoing messages wait for `durable`.
-    pub(crate) fn network(&self, durable: Durable) -> Result<Arc<Network>, Error> {
-        let secret = match &self.secret {
-            Some(file) => Some(Secret::read(file)?),
-            None if self.supervised => Secret::inherited(),
-            None => None,
-        };
-        let cut = Mutex::new(self.cut.iter().copied().collect());
-        Ok(Arc::new(Network { secret, cut, durable, ..Network::new(&self.cluster, self.id) }))
+    /// The server's network, before its disk is opened.
+    pub(crate) fn network(&self) -> Result<Network, Error> {
+        let given = Secret::for_addresses(&self.peers, self.secret.as_deref())?;
+        let secret = given.or(Secret::inherited().filter(|_| self.supervised));
+        let network = Network::new(&self.cluster, self.id, secret);
+        network.cut.lock().extend(&self.cut);
+        Ok(network)
     }
 }
 
@@ -151,14 +151,11 @@ pub(crate) struct NodeStatus {
 }
 
 /// Assembles a server, as the test harness does in a simulation.
-pub(crate) fn start(
-    arguments: &NodeArguments,
-    persister: Persister,
-    durable: Durable,
-    snapshots: Snapshots,
-) -> Result<(Node, Arc<Handlers>), Error> {
+pub(crate) fn start(arguments: &NodeArguments, server: &Server) -> (Node, Arc<Handlers>) {
     let NodeArguments { id, peers, snapshot_at, full_at, initial, .. } = arguments;
-    let network = arguments.network(durable)?;
+    let network = server.network.clone();
+    let persister = server.persister();
+    let snapshots = server.snapshots.clone();
     let connect = |(server, address)| (server, remote(&network, server, address));
     let directory = Directory::new(arguments.addresses().into_iter().map(connect).collect());
 
@@ -194,7 +191,7 @@ pub(crate) fn start(
         })
     });
     let applied = last_applied;
-    Ok((Node { raft, persister, network, clients, applied, size_limit, directory, reconfigurer }, handlers))
+    (Node { raft, persister, network, clients, applied, size_limit, directory, reconfigurer }, handlers)
 }
 
 fn remote(network: &Arc<Network>, server: usize, address: SocketAddr) -> Arc<dyn Transport> {

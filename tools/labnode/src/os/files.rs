@@ -28,14 +28,14 @@ pub(crate) fn write_whole(path: &Path, content: &[u8]) -> io::Result<()> {
     sync_path(parent(path))
 }
 
-/// Creates a folder and its parents. Returns once they are durable.
+/// Creates a folder and its parents, for this user alone. Returns once they are durable.
 pub(crate) fn create_folder(folder: &Path) -> io::Result<()> {
     if folder.is_dir() {
         return Ok(());
     }
     let parent = parent(folder);
     create_folder(parent)?;
-    match fs::create_dir(folder) {
+    match DirBuilder::new().mode(0o700).create(folder) {
         Err(error) if error.kind() != ErrorKind::AlreadyExists || !folder.is_dir() => Err(error),
         Err(_) => sync_path(parent),
         // The next attempt would take a folder that is left here for a durable one.

@@ -113,6 +113,10 @@ impl Connection {
         })
     }
 
+    pub(super) fn socket(&self) -> &TcpStream {
+        self.stream.get_ref().socket()
+    }
+
     /// Sets the time by which all further reads and writes must be done. Received bytes extend it by their
     /// [`transfer_time`].
     pub(super) fn set_deadline(&mut self, deadline: Instant) {

@@ -26,6 +26,10 @@ impl DeadlineStream {
         DeadlineStream { stream, deadline, is_overdue: false, timeout: None }
     }
 
+    pub(super) fn socket(&self) -> &TcpStream {
+        &self.stream
+    }
+
     pub(super) fn set_deadline(&mut self, deadline: Instant) {
         (self.deadline, self.is_overdue) = (deadline, false);
     }

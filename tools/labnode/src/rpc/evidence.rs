@@ -20,13 +20,20 @@ impl Network {
         connection.send(&[&Progress::to_bytes(self.durable.witness().and_then(|witness| witness.seen(peer)))])
     }
 
-    /// Receives what `peer` has seen from this server. Stops the server if it has lost that state.
+    /// Receives what `peer` has seen from this server. Stops the server if it has lost that state, and fails if
+    /// the guard does not admit the peer.
     pub(super) fn receive_evidence(
         &self,
         peer: usize,
         connection: &mut Connection,
     ) -> io::Result<Option<Progress>> {
         let (seen, _) = split_progress(&connection.receive(GREETING_BYTES_MAX)?)?;
+        // Linux knows the owner of a socket only once its connection is accepted, which that frame has proved.
+        if self.guard.is_some_and(|guard| !guard.admits(connection.socket())) {
+            return Err(refused(
+                "the other end belongs to another user; servers of different users need a secret",
+            ));
+        }
         if let Some((witness, seen)) = self.durable.witness().zip(seen) {
             witness.check(peer, seen).unwrap_or_else(|error| stop(&error));
         }

@@ -17,6 +17,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use labkv::{GetArgs, PutAppendArgs};
+use labloopback::Guard;
 use labraft::{AppendEntriesArgs, AppendEntriesReply, Index, RequestVoteArgs};
 use labrpc::codec::decode_foreign;
 use labrpc::{ClockStop, Request};
@@ -51,7 +52,9 @@ static CLOCK: Mutex<()> = const_mutex(());
 pub(crate) struct Network {
     pub(crate) cluster: String,
     pub(crate) me: usize,
-    pub(crate) secret: Option<Secret>,
+    secret: Option<Secret>,
+    /// Without a secret, this keeps other users out.
+    guard: Option<Guard>,
     /// The peers from which this server is partitioned.
     pub(crate) cut: Mutex<BTreeSet<usize>>,
     /// The highest commit index announced by any leader, including this server.
@@ -63,11 +66,18 @@ pub(crate) struct Network {
 }
 
 impl Network {
-    /// The network of a process that has no secret, no partitions and no saves to wait for.
-    pub(crate) fn new(cluster: &str, me: usize) -> Network {
-        let (cut, commit, is_closed_to_clients) = Default::default();
-        let durable = Durable::at_once();
-        Network { cluster: cluster.into(), me, secret: None, cut, commit, durable, is_closed_to_clients }
+    /// The network of a process that has no partitions and no saves to wait for.
+    pub(crate) fn new(cluster: &str, me: usize, secret: Option<Secret>) -> Network {
+        Network {
+            cluster: cluster.into(),
+            me,
+            guard: if secret.is_none() { Guard::new() } else { None },
+            secret,
+            cut: Mutex::default(),
+            commit: AtomicUsize::new(0),
+            durable: Durable::at_once(),
+            is_closed_to_clients: AtomicBool::new(false),
+        }
     }
 
     /// Stops or resumes handling the requests of clients.

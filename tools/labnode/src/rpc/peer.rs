@@ -295,7 +295,7 @@ mod tests {
     use crate::rpc::{CLOCK, listen};
 
     fn network(me: usize) -> Arc<Network> {
-        Arc::new(Network::new("a", me))
+        Arc::new(Network::new("a", me, None))
     }
 
     fn listener() -> (TcpListener, SocketAddr) {

@@ -70,8 +70,7 @@ pub(crate) fn run(arguments: &HolderArguments) -> Result<u8, Error> {
     ClockStop::allow(false);
     let peers = &arguments.peers;
     // No server has this ID, so partitions never affect this client.
-    let network =
-        Arc::new(Network { secret: Secret::inherited(), ..Network::new(&arguments.cluster, peers.len()) });
+    let network = Arc::new(Network::new(&arguments.cluster, peers.len(), Secret::inherited()));
     let way = |(server, address): (usize, &SocketAddr)| -> Arc<dyn Transport> {
         Arc::new(Remote::new(network.clone(), server, *address))
     };

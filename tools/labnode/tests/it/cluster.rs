@@ -2,6 +2,7 @@
 #![cfg(feature = "solution")]
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Output};
 
@@ -143,6 +144,11 @@ fn beyond_this_machine_a_secret_is_needed() {
     let weak =
         node(folder.path(), &["--id", "0", "--peers", "127.0.0.1:0", "--secret", secret.to_str().unwrap()]);
     assert!(said(&weak).contains("must contain 64 hexadecimal digits"), "{weak:?}");
+    fs::write(&secret, "a".repeat(64)).unwrap();
+    fs::set_permissions(&secret, fs::Permissions::from_mode(0o644)).unwrap();
+    let public =
+        node(folder.path(), &["--id", "0", "--peers", "127.0.0.1:0", "--secret", secret.to_str().unwrap()]);
+    assert!(said(&public).contains("chmod 600"), "{public:?}");
 }
 
 /// Servers that were started individually. They are killed when this is dropped.
@@ -164,6 +170,7 @@ fn servers_with_a_secret_hear_only_those_who_know_it() {
     let start = |id: u16, secret: char| {
         let file = folder.path().join(format!("secret-{id}"));
         fs::write(&file, secret.to_string().repeat(64)).unwrap();
+        fs::set_permissions(&file, fs::Permissions::from_mode(0o600)).unwrap();
         let mut command = Command::new(LABNODE);
         command.args(ports.node(id, 3)).arg("--secret").arg(file).arg("--data");
         command.arg(folder.path().join(id.to_string())).stdout(std::process::Stdio::piped());

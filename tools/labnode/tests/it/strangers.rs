@@ -5,6 +5,7 @@ use std::fs;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, Shutdown, TcpStream};
 use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -167,5 +168,46 @@ fn other_users_cannot_read_a_clusters_data() {
     for entry in fs::read_dir(cluster.folder.path()).unwrap() {
         let path = entry.unwrap().path();
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o077, 0, "{}", path.display());
+    }
+}
+
+/// Sends bytes to a port as the user `nobody`, and returns the first `length` bytes of the reply.
+fn send_as_nobody(port: u16, bytes: &[u8], length: usize) -> Vec<u8> {
+    const NOBODY: u32 = 65534;
+    let mut shell = Command::new("bash");
+    shell.args(["-c", &format!("exec 3<>/dev/tcp/127.0.0.1/{port}; cat >&3; head -c {length} <&3")]);
+    let mut child = shell
+        .uid(NOBODY)
+        .current_dir("/")
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .expect("bash starts");
+    child.stdin.take().expect("it is piped").write_all(bytes).expect("bash reads");
+    child.wait_with_output().expect("it is ours").stdout
+}
+
+#[test]
+fn a_server_that_is_started_by_hand_keeps_other_users_out() {
+    for (options, reply) in [(&[][..], b"-DENI"), (&["--allow-other-users"], b"+PONG")] {
+        let ports = Ports::reserve();
+        let folder = tempfile::tempdir().unwrap();
+        let data = folder.path().join("data");
+        let mut node = Command::new(LABNODE);
+        node.args(ports.node(0, 3)).args(options).arg("--data").arg(&data);
+        let mut server = Killed(node.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
+        server.0.stdout.as_mut().unwrap().read_exact(&mut [0]).expect("the server says that it is ready");
+        for path in fs::read_dir(&data).unwrap().map(|entry| entry.unwrap().path()).chain([data]) {
+            assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o077, 0, "{}", path.display());
+        }
+        // Only root can start a process as another user.
+        if rustix::process::geteuid().is_root() {
+            assert_eq!(send_as_nobody(ports.for_clients(0), b"PING\r\n", 5), reply);
+            let greeting = [frame(&encode(&(2_u32, "raftlab", 1_usize, 0_usize))), frame(&[0; 16])].concat();
+            assert_eq!(send_as_nobody(ports.for_clients(0) + 3, &greeting, 4), b"");
+            let mut own = TcpStream::connect((Ipv4Addr::LOCALHOST, ports.for_clients(0) + 3)).unwrap();
+            own.write_all(&greeting).unwrap();
+            own.read_exact(&mut [0; 4]).expect("the owner's greeting is answered");
+        }
     }
 }
