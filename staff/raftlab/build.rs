@@ -23,11 +23,13 @@ fn main() {
     }
 }
 
-/// Writes out the kit's files and the model solution.
+/// Writes out the kit's files, the example and the model solution.
 fn write(root: &Path, out: &Path) -> Result<(), String> {
-    for part in
-        student_kit::parts(root)?.iter().map(String::as_str).chain(["staff/labrelease", student_kit::ANSWERS])
-    {
+    for part in student_kit::parts(root)?.iter().map(String::as_str).chain([
+        "staff/labrelease",
+        student_kit::ANSWERS,
+        student_kit::EXAMPLE,
+    ]) {
         println!("cargo::rerun-if-changed={}", root.join(part).display());
     }
     if let Some(reflog) = student_kit::version::reflog(root) {
@@ -35,6 +37,7 @@ fn write(root: &Path, out: &Path) -> Result<(), String> {
     }
     println!("cargo::rustc-env=KIT_VERSION={}", student_kit::version::version(root).unwrap_or_default());
     embed(student_kit::files(root)?, out, "kit")?;
+    embed(student_kit::example(root)?, out, "example")?;
     embed(student_kit::model_solution(root)?, out, "answers")
 }
 

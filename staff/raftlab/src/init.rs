@@ -17,6 +17,9 @@ const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/kit.rs"));
 /// The files of the model solution.
 const ANSWERS: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/answers.rs"));
 
+/// The example project that comes with the answers.
+const EXAMPLE: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/example.rs"));
+
 /// Writes the kit into `folder`, or updates the kit already in it. `force` also replaces a course's kit, or a newer one.
 pub(crate) fn run(folder: &Path, force: bool, with_answers: bool) -> Result<(), Error> {
     commands::watch_for_interrupts()?;
@@ -46,7 +49,11 @@ fn kit_files(with_answers: bool) -> Files {
     let owned = |table: &[(&str, &[u8])]| {
         table.iter().map(|&(path, content)| (path.into(), content.into())).collect()
     };
-    let files = if with_answers { answers::include(owned(FILES), owned(ANSWERS)) } else { owned(FILES) };
+    let files = if with_answers {
+        answers::include(owned(FILES), owned(ANSWERS), owned(EXAMPLE))
+    } else {
+        owned(FILES)
+    };
     let version = Some(env!("KIT_VERSION").to_owned()).filter(|version| !version.is_empty());
     pristine::complete(Identity { course: Course::Standard, version }.stamp(files))
 }

@@ -68,6 +68,9 @@ const AGENTS: &str = "AGENTS.md";
 /// The folder in the staff kit that contains the model solution. Its files have the paths of the students' files.
 pub const ANSWERS: &str = "staff/answers";
 
+/// The folder in the staff kit with an example project. It answers much of 3A, so only kits with answers have it.
+pub const EXAMPLE: &str = "staff/job-queue";
+
 /// The README's placeholder for the first steps.
 const START: &str = "{{start}}";
 
@@ -133,6 +136,16 @@ pub fn model_solution(root: &Path) -> Result<Files, String> {
     let files = convert(&read(root, [ANSWERS])?)?;
     let sources = files.into_iter().filter(|(path, _)| path.ends_with(".rs"));
     Ok(sources.map(|(path, content)| (path[ANSWERS.len() + 1..].to_owned(), content)).collect())
+}
+
+/// Reads the [`EXAMPLE`], keyed by paths that begin with its folder's name.
+///
+/// # Errors
+///
+/// If it cannot be read.
+pub fn example(root: &Path) -> Result<Files, String> {
+    let files = read(root, [EXAMPLE])?;
+    Ok(files.into_iter().map(|(path, content)| (path.replacen("staff/", "", 1), content)).collect())
 }
 
 /// The path of a file in a student kit, where the licences share a folder, and the texts are at the top.

@@ -110,7 +110,8 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
         checked_files(catalog, kit, &repository, start, arguments.as_it_is, local.unwrap_or_default())?;
     // They are added after the checks, which therefore cover every other file.
     if let Some(model) = model {
-        files = lab::kit::answers::include(files, model);
+        files =
+            lab::kit::answers::include(files, model, student_kit::example(kit.root()).map_err(unwritten)?);
     }
     let note = labrelease::note_on_answers(&files);
     let identity = Identity { course, version: version_of(kit) };

@@ -20,11 +20,12 @@ pub const ARCHIVE: &str = "kit-answers.tar";
 /// What surrounds a student's path in the archive, so that unpacking it cannot overwrite their work.
 const ENTRY: (&str, &str) = ("answers/", ".txt");
 
-/// Adds the archive to a kit's files. `models` has the files of the model solution, by the student's paths.
-pub fn include(mut files: Files, models: Files) -> Files {
+/// Adds the archive to a kit's files. `models` has the files of the model solution, by the student's paths. The
+/// files of the `example` keep their paths, because learners unpack them.
+pub fn include(mut files: Files, models: Files, example: Files) -> Files {
     let entries =
         models.into_iter().map(|(path, content)| (format!("{}{path}{}", ENTRY.0, ENTRY.1), content));
-    files.insert(ARCHIVE.into(), tar(&entries.collect()));
+    files.insert(ARCHIVE.into(), tar(&entries.chain(example).collect()));
     files
 }
 
