@@ -13,7 +13,7 @@ const CARGO_LAB: [&str; 4] = ["lab", "lablauncher", "labmaintain", "labstaff"];
 
 /// Each other program, its `clap` fields that hold a path, and the test that tries what it writes to a path that the
 /// user names. A program that does not derive its parser has no fields.
-const PROGRAMS: [(&str, &str, Option<&str>); 17] = [
+const PROGRAMS: [(&str, &str, Option<&str>); 18] = [
     ("harness check", "", None),
     ("harness-programs labscenario", "file out sources", Some("staff/labstaff/tests/kits/outputs.rs")),
     // This benchmark needs a build of its own, so only the function that writes its file is tried.
@@ -25,6 +25,8 @@ const PROGRAMS: [(&str, &str, Option<&str>); 17] = [
     ("labconfine", "", None),
     ("labexperiment", "", Some("experiments/src/command/tests.rs")),
     ("labnode", "data data out secret", Some("tools/labnode/tests/it/outputs.rs")),
+    // This example writes its folder through the same code as `labnode`.
+    ("labnode job-queue", "", None),
     ("labplay", "runner scenario sources trace", None),
     ("labquiz", "", None),
     ("labrpc counter", "", None),
