@@ -122,7 +122,7 @@ mod tests {
     #[test]
     fn a_small_operation_does_not_overtake_a_large_one() {
         let admission = Admission::default();
-        let first = admission.admit(0, Instant::now());
+        let first = admission.admit(1, Instant::now());
         thread::scope(|scope| {
             let large = scope
                 .spawn(|| admission.admit(BYTES_MAX, Instant::now() + Duration::from_secs(60)).is_some());
