@@ -30,6 +30,7 @@ mod error;
 mod membership;
 mod node;
 mod os;
+mod panics;
 mod redis;
 mod rpc;
 mod serve;

@@ -1,5 +1,6 @@
 //! The public interface: a network and a disk for a service of your own. `labnode node` starts through it too.
 
+use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -11,12 +12,15 @@ use labrpc::{ClockStop, Handlers};
 
 use crate::disk::{self, Evidence, Owner, Snapshots};
 use crate::error::Error;
-use crate::node::{Addresses, panics};
 use crate::os::open_files;
+use crate::panics::exit_on_panic;
 use crate::rpc::{self, Network, Remote, Secret};
 
 /// How often a server checks whether its threads are being scheduled.
 const TICK: Duration = Duration::from_millis(10);
+
+/// The peer address of each server, by ID.
+pub(crate) type Addresses = BTreeMap<usize, SocketAddr>;
 
 /// The servers of a cluster. All servers and clients need the same name, addresses and secret.
 #[derive(Clone, Debug)]
@@ -111,7 +115,7 @@ impl Server {
         let (disk, durable, snapshots) =
             disk::open(storage.folder, &storage.owner, &evidence, storage.returns_early)?;
         Arc::get_mut(&mut network).expect("`ask_peers` has closed its connections").durable = durable;
-        panics::exit_on_panic();
+        exit_on_panic();
         disk::StoreFile::in_folder(storage.folder).watch();
         thread::spawn(stop_clock_without_processor);
         Ok(Server { network, snapshots, addresses, listener, persister: Persister::new(disk) })

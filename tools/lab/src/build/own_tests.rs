@@ -8,14 +8,13 @@ use super::cargo::{message_format, program};
 use super::current::Builder;
 use super::programs::{ROOT, make_runnable};
 use super::tracing::{self, Build};
-use super::{Binaries, binaries};
 use crate::error::Error;
 use crate::kit::own_tests::OwnProgram;
 use crate::kit::{Code, PROFILE};
 use crate::students::labs;
 
-/// Builds the program of `test`, with labs 2 and 3.
-pub(super) fn build(builder: &mut Builder<'_>, test: &Test, code: Code) -> Result<Binaries, Error> {
+/// Builds the program of `test`, with labs 2 and 3. Also returns the source hash that the program must report.
+pub(super) fn build(builder: &mut Builder<'_>, test: &Test, code: Code) -> Result<(Build, String), Error> {
     let kit = builder.kit;
     let own = OwnProgram::named(kit, &test.id)
         .ok_or_else(|| Error::Usage(format!("there is no file tests/{}.rs", test.stage())))?;
@@ -40,6 +39,5 @@ pub(super) fn build(builder: &mut Builder<'_>, test: &Test, code: Code) -> Resul
     let programs = BTreeMap::from([(test.stage().to_owned(), program(&built.programs, &own.name)?)]);
     let mut built = Build { programs, ..built };
     make_runnable(kit, &mut built)?;
-    let sources = BTreeMap::from([(test.lab().to_owned(), source)]);
-    Ok(binaries(kit, code, sources, builder.inputs.tests_hash(), built))
+    Ok((built, source))
 }

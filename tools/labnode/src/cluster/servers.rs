@@ -20,10 +20,10 @@ use super::reconcile::{Decision, State, View};
 use super::wording::{describe_change, list};
 use crate::error::Error;
 use crate::membership::{IDS, StepRequest};
-use crate::node::Addresses;
 use crate::node::supervision::Request;
 use crate::os::program::Program;
 use crate::rpc::Secret;
+use crate::server::Addresses;
 
 /// The timeout and the polling interval of [`Cluster::act`]. A starting server reads and verifies all of its data.
 const ACT_TIME: Duration = Duration::from_secs(300);

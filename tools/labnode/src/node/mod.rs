@@ -3,11 +3,9 @@
 //! They are connected through the same traits as in a simulation. Only the layers below differ: `disk/` is a real disk,
 //! `rpc/` a real network, and `labrpc`'s threads, locks and clocks are backed by the operating system.
 
-pub(crate) mod panics;
 mod reconfigure;
 pub(crate) mod supervision;
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -25,7 +23,7 @@ use self::reconfigure::{Reconfigurer, Worker};
 use crate::error::Error;
 use crate::membership::{IDS, Stage, StepRequest, Voters};
 use crate::rpc::{Loopback, Network, Remote, Secret, limit_idle_connections};
-use crate::server::Server;
+use crate::server::{Addresses, Server};
 use crate::service::clients::Clients;
 use crate::service::directory::Directory;
 use crate::service::no_op::NoOps;
@@ -97,9 +95,6 @@ pub(crate) struct NodeArguments {
     #[arg(long, hide = true)]
     pub(crate) supervised: bool,
 }
-
-/// The peer address of each server, by ID.
-pub(crate) type Addresses = BTreeMap<usize, SocketAddr>;
 
 impl NodeArguments {
     /// The servers at startup.

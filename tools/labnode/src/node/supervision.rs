@@ -10,10 +10,11 @@ use std::process;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Addresses, Node};
+use super::Node;
 use crate::error::{Error, PASSED};
 use crate::membership::StepRequest;
 use crate::os::json_lines::{receive, send};
+use crate::server::Addresses;
 
 /// A server's desired state.
 #[derive(Debug, Default, Serialize, Deserialize)]
