@@ -7,7 +7,7 @@
 //!
 //! To run a service of your own on them, start at [`Cluster`]. The chapter "Using your Raft" has an example.
 //!
-//! To read the code, start with `node/`, which assembles one server, and `serve.rs`, which runs it. `server.rs` opens its
+//! To read the code, start with `node/`, which assembles one server, and `serve.rs`, which runs it. `runtime/` opens its
 //! network and its disk. `disk/` stores its data, `rpc/` connects it to the other servers, and `redis/` serves its clients. `cluster/` starts the servers,
 //! and `torture/` injects faults into them under load.
 //!
@@ -30,18 +30,17 @@ mod error;
 mod membership;
 mod node;
 mod os;
-mod panics;
 mod redis;
 mod rpc;
+mod runtime;
 mod serve;
-mod server;
 mod service;
 mod torture;
 
 use std::process::ExitCode;
 
 pub use self::error::Error;
-pub use self::server::{Cluster, Server};
+pub use self::runtime::{Cluster, Server};
 
 /// Runs the command given on the command line, and returns the exit code.
 #[doc(hidden)]

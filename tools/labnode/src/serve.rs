@@ -15,7 +15,7 @@ use crate::disk::Owner;
 use crate::error::{Error, PASSED};
 use crate::node::{NodeArguments, start, supervision};
 use crate::redis;
-use crate::server::{Server, Storage, bind};
+use crate::runtime::{Server, Storage, bind};
 
 /// Runs a server until it receives a termination signal.
 pub(crate) fn serve(arguments: &NodeArguments) -> Result<u8, Error> {

@@ -23,7 +23,7 @@ use crate::membership::{IDS, StepRequest};
 use crate::node::supervision::Request;
 use crate::os::program::Program;
 use crate::rpc::Secret;
-use crate::server::Addresses;
+use crate::runtime::Addresses;
 
 /// The timeout and the polling interval of [`Cluster::act`]. A starting server reads and verifies all of its data.
 const ACT_TIME: Duration = Duration::from_secs(300);

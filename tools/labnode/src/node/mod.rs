@@ -23,7 +23,7 @@ use self::reconfigure::{Reconfigurer, Worker};
 use crate::error::Error;
 use crate::membership::{IDS, Stage, StepRequest, Voters};
 use crate::rpc::{Loopback, Network, Remote, Secret, limit_idle_connections};
-use crate::server::{Addresses, Server};
+use crate::runtime::{Addresses, Server};
 use crate::service::clients::Clients;
 use crate::service::directory::Directory;
 use crate::service::no_op::NoOps;

@@ -14,7 +14,7 @@ use super::Node;
 use crate::error::{Error, PASSED};
 use crate::membership::StepRequest;
 use crate::os::json_lines::{receive, send};
-use crate::server::Addresses;
+use crate::runtime::Addresses;
 
 /// A server's desired state.
 #[derive(Debug, Default, Serialize, Deserialize)]

@@ -41,12 +41,12 @@ pub(super) fn run<S: KvService>() -> Result<(), String> {
 }
 
 /// A running server's Raft and service.
-type Server<S> = (Arc<Raft>, Arc<S>);
+type Replica<S> = (Arc<Raft>, Arc<S>);
 
 struct Trial<'a, S> {
     world: &'a World,
     nodes: Vec<NodeId>,
-    running: BTreeMap<usize, Server<S>>,
+    running: BTreeMap<usize, Replica<S>>,
     /// The acknowledged writes.
     written: Vec<(String, String)>,
     /// The sequence number of the last operation.
@@ -123,7 +123,7 @@ impl<'a, S: KvService> Trial<'a, S> {
         self.written.clone().into_iter().try_for_each(|(key, value)| {
             self.number += 1;
             let args = GetArgs { key, client: ClientId(1), number: self.number };
-            let read = move |_, (raft, service): Server<S>| {
+            let read = move |_, (raft, service): Replica<S>| {
                 raft.get_state().1.then(|| service.get(args.clone()).ok()).flatten()
             };
             let is_kept = self.on_some_server("a read did not complete", read)? == value;
@@ -146,7 +146,7 @@ impl<'a, S: KvService> Trial<'a, S> {
     fn on_some_server<T: 'static>(
         &self,
         failure: &str,
-        attempt: impl Fn(usize, Server<S>) -> Option<T> + Clone + 'static,
+        attempt: impl Fn(usize, Replica<S>) -> Option<T> + Clone + 'static,
     ) -> Result<T, String> {
         let end = self.world.now() + PATIENCE;
         while self.world.now() < end {

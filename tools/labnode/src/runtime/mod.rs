@@ -1,5 +1,7 @@
 //! The public interface: a network and a disk for a service of your own. `labnode node` starts through it too.
 
+mod panics;
+
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -10,10 +12,10 @@ use std::time::Duration;
 use labraft::{Peer, Persister};
 use labrpc::{ClockStop, Handlers};
 
+use self::panics::exit_on_panic;
 use crate::disk::{self, Evidence, Owner, Snapshots};
 use crate::error::Error;
 use crate::os::open_files;
-use crate::panics::exit_on_panic;
 use crate::rpc::{self, Network, Remote, Secret};
 
 /// How often a server checks whether its threads are being scheduled.
